@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# How scripts build what they show and test; sourced by them. This takes less than half the CPU time
-# of a plain `swift build`, because the compiler reads each module once, all files together.
+# The two ways in which scripts build; sourced by them, in the root of the project.
 
+# For what is shown and tested. This takes less than half the CPU time of a plain `swift build`,
+# because the compiler reads each module once, all files together.
 whole_modules=(-Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2
     -Xswiftc -no-emit-module-separately-wmo -Xswiftc -disable-batch-mode)
 # No information for debuggers. The folder is not that of `swift build`: SwiftPM builds everything
@@ -14,3 +15,18 @@ build_with() {
     swift build "$@" | sed --unbuffered '/^remark: Incremental compilation has been disabled/d'
 }
 quick_build() { build_with "${quick[@]}" "$@"; }
+
+# For what is shipped and measured: optimised, with Swift's runtime in the program.
+release_folder=$(realpath --canonicalize-missing "${PINGD_SCRATCH:-.build-package}")
+release=(--configuration release --static-swift-stdlib --scratch-path "$release_folder"
+    # The programs do not contain the folders in which they were built.
+    -Xcc "-ffile-prefix-map=$release_folder=build" -Xcc "-ffile-prefix-map=$PWD=."
+    -Xswiftc -file-prefix-map -Xswiftc "$PWD=."
+    # The loader's tables are read-only after the start. No symbols are exported, which saves 2 MB.
+    -Xswiftc -use-ld=lld
+    -Xlinker -z -Xlinker relro -Xlinker -z -Xlinker now -Xlinker --no-export-dynamic
+    -Xlinker --build-id=none)
+release_build() { swift build "${release[@]}" "$@"; }
+
+# release_program PRODUCT: builds it, and prints its path.
+release_program() { release_build --product "$1" >&2 && echo "$release_folder/release/$1"; }

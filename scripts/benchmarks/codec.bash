@@ -7,12 +7,11 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-build=(swift build --configuration release --static-swift-stdlib --scratch-path .build-release)
-"${build[@]}" --product codecbench >&2
-codecbench=$("${build[@]}" --show-bin-path)/codecbench
+source scripts/build.bash
+codecbench=$(release_program codecbench)
 gopath=$(dpkg -L golang-github-hashicorp-memberlist-dev | sed -n 's#/src$##p' | head -n 1)
 GO111MODULE=off GOFLAGS='' GOPROXY=off GOPATH=$gopath \
-    go build -o .build-release/gocodec scripts/benchmarks/gocodec/main.go
+    go build -o "$release_folder/gocodec" scripts/benchmarks/gocodec/main.go
 
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT
@@ -27,7 +26,7 @@ instructions() {
 
 "$codecbench" measure > "$scratch/ours"
 "$codecbench" packets 60 > "$scratch/packets"
-.build-release/gocodec "$scratch/packets" 60 > "$scratch/theirs"
+"$release_folder/gocodec" "$scratch/packets" 60 > "$scratch/theirs"
 
 theirs() { awk -v name="$1" '$1 == name { print $2 " ns" }' "$scratch/theirs"; }
 

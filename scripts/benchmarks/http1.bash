@@ -6,9 +6,8 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-build=(swift build --configuration release --static-swift-stdlib --scratch-path .build-release)
-"${build[@]}" --product http1bench >&2
-http1bench=$("${build[@]}" --show-bin-path)/http1bench
+source scripts/build.bash
+http1bench=$(release_program http1bench)
 
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT

@@ -7,12 +7,11 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-build=(swift build --configuration release --static-swift-stdlib --scratch-path .build-release)
-"${build[@]}" --product journalbench >&2
-journalbench=$("${build[@]}" --show-bin-path)/journalbench
+source scripts/build.bash
+journalbench=$(release_program journalbench)
 
-# On the disk that the project lies on: what /tmp is differs from machine to machine.
-scratch=$(mktemp -d -p .build-release)
+# On the disk of the build: what /tmp is differs from machine to machine.
+scratch=$(mktemp -d -p "$release_folder")
 trap 'rm -r "$scratch"' EXIT
 seconds=${PINGD_BENCH_SECONDS:-5}
 

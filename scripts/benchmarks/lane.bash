@@ -8,9 +8,8 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-build=(swift build --configuration release --static-swift-stdlib --scratch-path .build-release)
-"${build[@]}" --product lanebench >&2
-lanebench=$("${build[@]}" --show-bin-path)/lanebench
+source scripts/build.bash
+lanebench=$(release_program lanebench)
 
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT

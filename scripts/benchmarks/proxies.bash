@@ -112,8 +112,6 @@ measure_proxy() {
     make_keyring
     run_application "$application"
     run_proxied "$1" "PINGD_KEYRING=$scratch/keyring"
-    # 30 s after its start, a node has given back the memory that only the start needed.
-    pause "$settle_start"
     load "${started[1]} ${started[2]}" sealed- "${wrk_members[@]}" --duration "$members_seconds" \
         "$url"
     end_started

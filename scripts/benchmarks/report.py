@@ -9,7 +9,12 @@ import argparse
 import html
 import json
 import statistics
+from collections.abc import Iterator
 from dataclasses import dataclass
+
+# Measurement, kind, and what was measured.
+Key = tuple[str, str, str]
+Rounds = dict[Key, list[float]]
 
 
 @dataclass
@@ -91,16 +96,20 @@ ROWS = [
     Row("the same, shared pages divided", "fifty", "share", "MiB", "go"),
 ]
 # What is better when it is more; of everything else less is.
-GAINS = ("rate",)
+GAINS = ("rate", "pings")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd", "": ""}
 
 
-def read(path):
-    taken = {}
+def read(path: str) -> Rounds:
+    taken: Rounds = {}
     with open(path) as lines:
         for line in lines:
             measurement, kind, what, number = line.split()
             taken.setdefault((measurement, kind, what), []).append(float(number))
+    return taken
+
+
+def medians_of(taken: Rounds) -> dict[Key, float]:
     values = {key: statistics.median(numbers) for key, numbers in taken.items()}
     for measurement, kind, what in list(values):
         if (measurement, what) == ("thousand", "many-cpu"):
@@ -160,17 +169,17 @@ def cells(result):
 HEADS = ["", "pingd", "beside", "its", "ratio", "goal", ""]
 
 
-def changes(values):
-    """What another build of pingd did in the same rounds, number by number."""
-    for measurement, kind, what in sorted(values):
-        before = values.get((measurement, "other", what))
-        if kind != "pingd" or before is None:
+def changes(taken: Rounds) -> Iterator[list[str]]:
+    """Compares with another build of pingd. Equal builds are worse in about half of the rounds."""
+    for (measurement, kind, what), ours in sorted(taken.items()):
+        theirs = taken.get((measurement, "other", what))
+        if kind != "pingd" or theirs is None:
             continue
-        now = values[measurement, kind, what]
+        now, before = statistics.median(ours), statistics.median(theirs)
         change = f"{now / before * 100 - 100:+.1f} %" if before else ""
-        is_worse = now < before if what.endswith(GAINS) else now > before
+        worse = [a < b if what.endswith(GAINS) else a > b for a, b in zip(ours, theirs)]
         yield [f"{measurement} {what}", number(now), "before", number(before), change,
-               "worse" if is_worse else ""]
+               f"worse in {sum(worse)} of {len(worse)}"]
 
 
 def table(lines):
@@ -252,9 +261,10 @@ def main():
     parser.add_argument("--markdown")
     parser.add_argument("--plot")
     arguments = parser.parse_args()
-    values = read(arguments.values)
+    taken = read(arguments.values)
+    values = medians_of(taken)
     found = list(results(values))
-    compared = list(changes(values))
+    compared = list(changes(taken))
     if compared:
         table(compared)
     else:
@@ -262,7 +272,8 @@ def main():
     if arguments.markdown:
         write(arguments.markdown, markdown(found))
     if arguments.json:
-        medians = [{"measurement": m, "kind": k, "what": w, "median": v}
+        medians = [{"measurement": m, "kind": k, "what": w, "median": v,
+                    "rounds": taken.get((m, k, w), [])}
                    for (m, k, w), v in sorted(values.items())]
         write(arguments.json, [json.dumps({"rows": found, "medians": medians}, indent=1)])
     if arguments.plot:

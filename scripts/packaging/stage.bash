@@ -3,6 +3,8 @@
 # What an installation consists of, built and laid out below a folder. Sourced by scripts/install
 # and by release and deb beside it, in the root of the project.
 
+source scripts/build.bash
+
 # The moment that files and archives carry: that of the commit, unless it is given.
 : "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct 2> /dev/null || echo 0)}"
 export SOURCE_DATE_EPOCH
@@ -11,30 +13,18 @@ program_version() {
     sed -n 's/.*static let text = "\(.*\)"/\1/p' Sources/GatewayAPI/Node.swift
 }
 
-# Where the release build lies, and what builds it.
-scratch=$(realpath --canonicalize-missing "${PINGD_SCRATCH:-.build-package}")
-# What the compilers note of their files leaves out the folder they were built in.
-release_build=(swift build --configuration release --static-swift-stdlib --scratch-path "$scratch"
-    -Xcc "-ffile-prefix-map=$scratch=build" -Xcc "-ffile-prefix-map=$PWD=."
-    -Xswiftc -file-prefix-map -Xswiftc "$PWD=."
-    # Swift's own linker, what it has set up cannot be changed afterwards, and no symbol is kept for
-    # libraries that nobody loads: 2 MB less.
-    -Xswiftc -use-ld=lld
-    -Xlinker -z -Xlinker relro -Xlinker -z -Xlinker now -Xlinker --no-export-dynamic
-    -Xlinker --build-id=none)
-
 # build_programs: pingd and pingctl for release, with Swift's runtime in them; sets bin.
 build_programs() {
     local program
     for program in pingd pingctl; do
-        "${release_build[@]}" --product "$program" >&2
+        release_build --product "$program" >&2
     done
     use_built_programs
 }
 
 # use_built_programs: sets bin to the folder in which both lie, and fails when they do not.
 use_built_programs() {
-    bin=$scratch/release
+    bin=$release_folder/release
     [[ -x $bin/pingd && -x $bin/pingctl ]]
 }
 
@@ -85,7 +75,7 @@ stage_monitoring() {
 stage_notices() {
     mkdir -p "$(dirname "$1")"
     python3 scripts/packaging/sbom.py --notices --version "$(program_version)" \
-        --date "$SOURCE_DATE_EPOCH" --bin "$bin" --scratch "$scratch" "${@:2}" > "$1"
+        --date "$SOURCE_DATE_EPOCH" --bin "$bin" --scratch "$release_folder" "${@:2}" > "$1"
     chmod 644 "$1"
 }
 
