@@ -26,7 +26,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     /// The events that the loop watches the socket for; `nil` if it is not registered.
     private var watched: Interest?
     private var timer: (id: TimerID, instant: Instant)?
-    private var settlesSoon = false
+    private var isEndOfTurnScheduled = false
     private var hasShutDown = false
     private var isClosed = false
 
@@ -67,26 +67,26 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         let held = exchange.takeHeld()
         for content in held.content { machine.write(content, at: now) }
         if let trailers = held.end { machine.endRequest(trailers: trailers, at: now) }
-        settleSoon()
+        scheduleEndOfTurn()
     }
 
     func write(_ content: [UInt8]) {
         machine.write(content, at: now)
-        settleSoon()
+        scheduleEndOfTurn()
     }
 
     func endRequest(_ trailers: HeaderFields) {
         machine.endRequest(trailers: trailers, at: now)
-        settleSoon()
+        scheduleEndOfTurn()
     }
 
-    /// Calls `settle` once, at the end of the turn.
-    func settleSoon() {
-        guard !settlesSoon else { return }
-        settlesSoon = true
+    /// Calls `endTurn` once, at the end of the turn.
+    func scheduleEndOfTurn() {
+        guard !isEndOfTurnScheduled else { return }
+        isEndOfTurnScheduled = true
         upstream.loop.atEndOfTurn { [self] in
-            settlesSoon = false
-            settle()
+            isEndOfTurnScheduled = false
+            endTurn()
         }
     }
 
@@ -123,7 +123,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             upstream.loop.deregister(socket.number)
             watched = nil
         }
-        settle()
+        endTurn()
     }
 
     private func connectFailed() {
@@ -232,7 +232,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     // MARK: The turn
 
     /// Ends the turn: writes to the socket, delivers events, and sets the watch and the timer.
-    private func settle() {
+    private func endTurn() {
         guard !isClosed, !isConnecting else { return }
         flush()
         drain()
@@ -337,6 +337,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             return arm()
         }
         machine.advance(to: now)
-        settle()
+        endTurn()
     }
 }

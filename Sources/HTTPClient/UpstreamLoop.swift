@@ -350,7 +350,7 @@ final class ActiveRequest {
 
     func consume(_ count: Int) {
         unconsumed -= min(max(0, count), unconsumed)
-        connection?.settleSoon()
+        connection?.scheduleEndOfTurn()
     }
 
     func cancel() {

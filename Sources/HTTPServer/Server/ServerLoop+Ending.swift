@@ -80,7 +80,7 @@ extension Session {
             connection.borrow(from: &server.buffers)
             pump(endStream())
         }
-        settle()
+        endTurn()
     }
 
     /// Gives an open request the response of its deadline, because the server ends.

@@ -28,7 +28,7 @@ extension Session {
             if self.exchange == nil { break }
         }
         pump(effect)
-        settle()
+        endTurn()
     }
 
     private func apply(

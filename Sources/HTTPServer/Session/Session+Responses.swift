@@ -174,7 +174,7 @@ extension Session {
         connection.borrow(from: &server.buffers)
         if isHeartbeat, connection.unsentCount == 0 { _ = produce(.heartbeat) }
         pump(.wait)
-        settle()
+        endTurn()
     }
 
     /// Sends the next piece of the stream; while the last one is unsent, only its end.

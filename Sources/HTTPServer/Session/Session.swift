@@ -67,7 +67,7 @@ class Session: ReadinessHandler, DeadlineHandler {
             let note = RequestNote(id: server.requestIDs.next())
             pump(respond(server.router.problem(refusal), note))
         }
-        settle()
+        endTurn()
     }
 
     func ready(_ readiness: Readiness) {
@@ -86,7 +86,7 @@ class Session: ReadinessHandler, DeadlineHandler {
             connection.borrow(from: &server.buffers)
             pump(.wait)
         }
-        settle()
+        endTurn()
     }
 
     // MARK: The end
@@ -187,7 +187,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     }
 
     /// Ends the turn: closes, watches the socket and sets the timer as `connection` demands.
-    func settle() {
+    func endTurn() {
         guard !isClosed else { return }
         // A pipelined request began to wait after the client had closed its side.
         if connection.peerHasEnded, endsWithClient { return close() }
@@ -374,7 +374,7 @@ class Session: ReadinessHandler, DeadlineHandler {
         forgetPending()
         connection.borrow(from: &server.buffers)
         pump(respond(pending.note))
-        settle()
+        endTurn()
     }
 
     private func forgetPending(hasGone: Bool = false) {
@@ -395,6 +395,6 @@ class Session: ReadinessHandler, DeadlineHandler {
             }
         }
         checkExchangeDeadline()
-        settle()
+        endTurn()
     }
 }

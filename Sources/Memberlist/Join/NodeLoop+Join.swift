@@ -15,7 +15,7 @@ extension NodeLoop {
         attempt.beginStep()
         for text in addresses { begin(text, for: attempt) }
         attempt.finishStep()
-        settle()
+        scheduleFlush()
     }
 
     private func begin(_ text: String, for attempt: JoinAttempt) {
@@ -55,7 +55,7 @@ extension NodeLoop {
             for address in found { dial(address, named: text, for: attempt) }
         }
         attempt.finishStep()
-        settle()
+        scheduleFlush()
     }
 
     private func dial(_ address: SocketAddress, named text: String, for attempt: JoinAttempt) {

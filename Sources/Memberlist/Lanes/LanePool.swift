@@ -61,7 +61,7 @@ final class LanePool {
 
     func flushLater(_ peer: PeerLane) {
         touchedPeers.append(peer)
-        node.settle()
+        node.scheduleFlush()
     }
 
     /// Flushes the lanes that something happened to in this turn.

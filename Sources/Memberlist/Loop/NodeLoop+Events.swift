@@ -43,7 +43,7 @@ extension NodeLoop {
             case .observed(let evidence): observe(evidence)
             }
         }
-        settle()
+        scheduleFlush()
     }
 
     // MARK: Messages
@@ -111,7 +111,7 @@ extension NodeLoop {
             case .inbox: break
             }
         }
-        settle()
+        scheduleFlush()
     }
 
     // MARK: Changes of the member table

@@ -27,7 +27,7 @@ extension NodeLoop {
                 taken += 1
             }
         }
-        if taken > 0 { settle() }
+        if taken > 0 { scheduleFlush() }
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer, from source: SocketAddress) {
@@ -113,7 +113,7 @@ extension NodeLoop {
         }
         // Only now: a message that is complete may have its sender send the next one.
         for (copy, failure) in outcomes { copy.update(failure == nil ? .sent : .failed, failure) }
-        if !outbox.isEmpty { settle() }
+        if !outbox.isEmpty { scheduleFlush() }
     }
 }
 

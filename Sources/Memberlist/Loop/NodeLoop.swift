@@ -12,7 +12,7 @@ import WireSecurity
 /// The sockets and state machines of a node, all on the node's thread.
 ///
 /// Packets, streams, timers and requests call `Participant`. Its outputs go to `run(_:)`. At the
-/// end of the turn, after `settle()`, the node sends its packets in batches, publishes a new
+/// end of the turn, after `scheduleFlush()`, the node sends its packets in batches, publishes a new
 /// snapshot if the member table has changed, and sets one timer for the next deadline.
 final class NodeLoop {
     let loop: EventLoop
@@ -84,7 +84,7 @@ final class NodeLoop {
     var unreadable = UnreadablePackets()
     var mergePeer: MergePeer?
 
-    private var isSettling = false
+    private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
     private var publishedTableVersion: UInt64?
     private var versionBase: UInt64
@@ -151,7 +151,7 @@ final class NodeLoop {
         try loop.register(packets.number, for: .read, handler: PacketReader(self))
         try acceptor.begin(for: self)
         publishIfChanged()
-        settle()
+        scheduleFlush()
         if !settings.join.isEmpty { joinInBackground(settings.join) }
         recallFormerMembers()
         scheduleRejoin()
@@ -197,11 +197,11 @@ final class NodeLoop {
     // MARK: The end of a turn
 
     /// Has the results of this turn sent and published when it ends; may be called repeatedly.
-    func settle() {
-        guard !isSettling else { return }
-        isSettling = true
+    func scheduleFlush() {
+        guard !isFlushScheduled else { return }
+        isFlushScheduled = true
         loop.atEndOfTurn { [self] in
-            isSettling = false
+            isFlushScheduled = false
             lanes.flush()
             flushPackets()
             publishIfChanged()
@@ -224,7 +224,7 @@ final class NodeLoop {
     func publishAnew() {
         versionBase &+= 1
         publishedTableVersion = nil
-        settle()
+        scheduleFlush()
     }
 
     /// Publishes a snapshot if the member table has changed.
@@ -283,6 +283,6 @@ final class NodeLoop {
         }
         if let outputs = conversation?.advance(to: now) { converse(outputs) }
         if let outputs = serf?.advance(to: now) { run(outputs) }
-        settle()
+        scheduleFlush()
     }
 }

@@ -76,14 +76,14 @@ extension NodeLoop {
         } catch {
             answer.fulfil(BroadcastError(error).map { .failure($0) } ?? .success(.nobodyElse))
         }
-        settle()
+        scheduleFlush()
     }
 
     /// Queues a broadcast, without an answer at its end.
     ///
     /// - Returns: the number of members that may receive it.
     func queueBroadcast(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
-        defer { settle() }
+        defer { scheduleFlush() }
         do throws(BroadcastRefusal) {
             run(try participant.broadcast(payload, for: nextRequest()))
             return .success(otherMembers().count)

@@ -54,7 +54,7 @@ extension NodeLoop {
 
     private func gossipLeave() {
         run(participant.leave(at: loop.now))
-        settle()
+        scheduleFlush()
     }
 
     func leaveEnded() {

@@ -40,7 +40,7 @@ extension NodeLoop {
         timeout: Duration,
         _ answer: Promise<Result<Void, UpdateError>>
     ) {
-        defer { settle() }
+        defer { scheduleFlush() }
         let request = nextRequest()
         do throws(UpdateRefusal) {
             let announced = settings.announced(bytes)

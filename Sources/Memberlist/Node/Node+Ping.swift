@@ -60,7 +60,7 @@ extension NodeLoop {
         timeout: Duration?,
         _ answer: Promise<Result<Duration, PingError>>
     ) {
-        defer { settle() }
+        defer { scheduleFlush() }
         do throws(PingError) {
             let (endpoint, name) = try resolve(target)
             let request = nextRequest()

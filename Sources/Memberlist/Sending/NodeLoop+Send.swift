@@ -56,7 +56,7 @@ extension NodeLoop {
         }
         dialWaiting()
         message.startTimer()
-        settle()
+        scheduleFlush()
     }
 
     /// Whether the queues have room for the whole message.
@@ -92,7 +92,7 @@ extension NodeLoop {
         guard !copies.isEmpty else { return }
         for copy in copies { queueForStream(copy) }
         dialWaiting()
-        settle()
+        scheduleFlush()
     }
 
     /// Completes a message whose deadline has come, and fails its copies that are not written.

@@ -38,7 +38,7 @@ extension NodeLoop {
                 if !countVote(in: output) { settings.news?(.serf(output)) }
             }
         }
-        if !outputs.isEmpty { settle() }
+        if !outputs.isEmpty { scheduleFlush() }
     }
 
     /// Takes a user message if it is Serf's; returns false if it is the application's.

@@ -59,7 +59,7 @@ extension NodeLoop {
         size: Int,
         from peer: SocketAddress
     ) -> InboundStream.Verdict {
-        defer { settle() }
+        defer { scheduleFlush() }
         counters.messages.add(.received, .stream, frame.type)
         switch frame {
         case .user(let payload):
@@ -183,7 +183,7 @@ extension NodeLoop {
             run(participant.streamFailed(id, fault, at: loop.now))
         }
         joinStreamEnded(id, failure.map { .failure($0) } ?? .success(()))
-        settle()
+        scheduleFlush()
     }
 
     private func countMessages(
