@@ -2,6 +2,7 @@
 
 package import Foundation
 import Glibc
+import TestThreads
 
 /// One request to a port of this machine, on a connection of its own; waits for the answer.
 package struct LocalRequest {
@@ -58,7 +59,7 @@ package struct LocalRequest {
         var data = Data()
         var piece = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = recv(descriptor, &piece, piece.count, 0)
+            let count = uninterrupted { recv(descriptor, &piece, piece.count, 0) }
             guard count >= 0 else { throw Broken() }
             if count == 0 { return data }
             data.append(contentsOf: piece.prefix(count))

@@ -2,6 +2,7 @@
 
 import Foundation
 import Glibc
+import TestThreads
 
 /// One connection of a plain blocking client, so that a test sees the very bytes.
 final class RawConnection: Sendable {
@@ -61,7 +62,7 @@ final class RawConnection: Sendable {
     /// What has come, at least a byte unless it is the end.
     func receive() throws -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: 65_536)
-        let count = recv(socket, &buffer, buffer.count, 0)
+        let count = uninterrupted { recv(socket, &buffer, buffer.count, 0) }
         guard count >= 0 else { throw Failure(what: "recv: errno \(errno)") }
         return Array(buffer[..<count])
     }
@@ -71,7 +72,7 @@ final class RawConnection: Sendable {
         var all: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = recv(socket, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(socket, &buffer, buffer.count, 0) }
             guard count >= 0 else { throw Failure(what: "recv: errno \(errno)") }
             guard count > 0 else { break }
             all += buffer[..<count]

@@ -3,6 +3,7 @@
 import Foundation
 import Glibc
 import Reactor
+import TestThreads
 import Testing
 
 /// A peer that writes what it likes: plain blocking sockets, and a limit on every wait.
@@ -30,7 +31,7 @@ enum HostilePeer {
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while answer.count < 1 << 20 {
-            let count = recv(number, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(number, &buffer, buffer.count, 0) }
             if count < 0, errno == EAGAIN { throw TookTooLong() }
             guard count > 0 else { break }
             answer += buffer[..<count]

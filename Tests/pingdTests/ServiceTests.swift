@@ -255,7 +255,7 @@ final class NotifySocket {
     /// The next datagram's lines.
     func next() throws -> [String] {
         var buffer = [UInt8](repeating: 0, count: 4_096)
-        let count = recv(descriptor, &buffer, buffer.count, 0)
+        let count = uninterrupted { recv(descriptor, &buffer, buffer.count, 0) }
         guard count >= 0 else { throw Failure(what: "nothing within 20 s: \(errno)") }
         return String(decoding: buffer[..<count], as: UTF8.self).components(separatedBy: "\n")
     }

@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import Synchronization
 import TLS
+import TestThreads
 
 /// A normal client beside the others: asks for the members again and again on one connection, and
 /// remembers whether it was answered.
@@ -77,7 +78,7 @@ final class Witness: Sendable {
                 return "it cannot send: errno \(errno)"
             }
             // One node's answer is some hundred bytes, written at once.
-            let count = recv(socket, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(socket, &buffer, buffer.count, 0) }
             guard count > 0 else { return "no answer: \(count), errno \(errno)" }
             let answer = String(decoding: buffer[..<count], as: UTF8.self)
             guard answer.hasPrefix("HTTP/1.1 200 OK\r\n"), answer.hasSuffix("}\n") else {

@@ -2,6 +2,7 @@
 
 import Foundation
 import Glibc
+import TestThreads
 
 @testable import Wire
 
@@ -121,8 +122,8 @@ final class Attacker {
         defer { close(number) }
         var offset = 0
         while offset < bytes.count {
-            let sent = bytes[offset...].withUnsafeBytes {
-                send(number, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+            let sent = bytes[offset...].withUnsafeBytes { bytes in
+                uninterrupted { send(number, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)) }
             }
             // The node may hang up in the middle, which is its right.
             guard sent > 0 else { break }
@@ -137,7 +138,7 @@ final class Attacker {
         var total = 0
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = recv(number, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(number, &buffer, buffer.count, 0) }
             if count < 0, errno == EAGAIN { throw NodeGone() }
             guard count > 0 else { return total }
             total += count
@@ -169,7 +170,7 @@ final class Attacker {
 
     private func connected(_ number: Int32) throws {
         let address = sockaddr_in(loopbackPort: port)
-        let result = address.withSocketAddress { connect(number, $0, $1) }
+        let result = uninterrupted { address.withSocketAddress { connect(number, $0, $1) } }
         guard result == 0 else { throw SystemError(code: errno) }
     }
 

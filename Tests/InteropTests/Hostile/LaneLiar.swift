@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import TestThreads
 import WireSecurity
 
 @testable import Wire
@@ -84,7 +85,7 @@ final class LaneLiar {
         )
         var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
-            let count = recv(number, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(number, &buffer, buffer.count, 0) }
             guard count > 0 else { return nil }
             do {
                 guard let frame = try decoder.receive(Array(buffer[..<count])) else { continue }
@@ -113,8 +114,8 @@ final class LaneLiar {
         said += bytes
         var rest = bytes[...]
         while !rest.isEmpty {
-            let count = rest.withUnsafeBytes {
-                send(number, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+            let count = rest.withUnsafeBytes { bytes in
+                uninterrupted { send(number, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)) }
             }
             guard count > 0 else { return }
             rest = rest.dropFirst(count)

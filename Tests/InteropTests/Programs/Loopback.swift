@@ -3,6 +3,7 @@
 import Foundation
 import Glibc
 import Synchronization
+import TestThreads
 
 /// Raw bytes to a port of 127.0.0.1, for what no well-behaved peer would say.
 enum Loopback {
@@ -48,12 +49,12 @@ enum Loopback {
             }
         }
         guard connected == 0 else { return [] }
-        _ = send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL))
+        uninterrupted { send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL)) }
         shutdown(descriptor, Int32(SHUT_WR))
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = recv(descriptor, &buffer, buffer.count, 0)
+            let count = uninterrupted { recv(descriptor, &buffer, buffer.count, 0) }
             guard count > 0 else { return answer }
             answer += buffer[..<count]
         }
