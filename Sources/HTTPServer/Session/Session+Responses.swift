@@ -146,6 +146,13 @@ struct SessionID: Hashable, Sendable {
     let number: UInt64
 }
 
+/// The stream that a session is sending; an object, so that other sessions keep no room for one.
+final class ActiveStream {
+    var response: ResponseStream
+
+    init(_ response: ResponseStream) { self.response = response }
+}
+
 /// Responses whose content is produced while it is sent.
 extension Session {
     /// The progress of a stream in one turn.
@@ -162,7 +169,7 @@ extension Session {
         count(head.status, bytes: head.body.count, note)
         let effect = connection.stream(serverResponse(head, note), at: now)
         guard connection.isStreaming else { return effect }
-        self.stream = stream
+        self.stream = ActiveStream(stream)
         server.wait(self, on: stream.topic, isStream: true)
         return effect
     }
@@ -194,7 +201,7 @@ extension Session {
     /// - Returns: whether the stream has more.
     private func produce(_ occasion: ResponseStream.Occasion) -> Bool {
         server.content.removeAll(keepingCapacity: true)
-        let step = stream?.next(&server.content, occasion) ?? .wait
+        let step = stream?.response.next(&server.content, occasion) ?? .wait
         connection.send(server.content[...], at: now)
         if step == .end { _ = endStream() }
         return step == .more
@@ -209,7 +216,7 @@ extension Session {
     func forgetStream() {
         guard let stream else { return }
         self.stream = nil
-        server.stopWaiting(self, on: stream.topic, isStream: true)
+        server.stopWaiting(self, on: stream.response.topic, isStream: true)
     }
 }
 

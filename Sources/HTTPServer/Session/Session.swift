@@ -10,8 +10,6 @@ import Reactor
 /// `SecureSession` replaces what touches the socket.
 class Session: ReadinessHandler, DeadlineHandler {
     let id: SessionID
-    /// Whether the connection was accepted only to refuse it with a response.
-    let isTurnedAway: Bool
     let socket: StreamSocket
     /// The loop, which keeps the session until it is closed.
     let server: ServerLoop
@@ -20,21 +18,24 @@ class Session: ReadinessHandler, DeadlineHandler {
         @exclusivity(unchecked)
     #endif
     var connection: ServerConnection
-    private var isReading = true
-    private var isWriting = false
     /// The number of the current request.
     private(set) var requestNumber: UInt64 = 0
     /// The route of the request whose body is arriving.
     private var dispatch: RoutedRequest?
     // At most one of the next three, which belong to the current request, is set.
     private(set) var pending: PendingReply?
-    var stream: ResponseStream?
+    var stream: ActiveStream?
     var exchange: ActiveExchange?
     /// `Response.whenLost` of the responses that the client may not have yet.
     var undelivered: [@Sendable () -> Void] = []
+    var timer: (id: TimerID, instant: Instant)?
+    // The flags stand together: between other properties, each would take eight bytes.
+    /// Whether the connection was accepted only to refuse it with a response.
+    let isTurnedAway: Bool
+    private var isReading = true
+    private var isWriting = false
     /// Whether the session is in the `WakeQueue`.
     var isInRound = false
-    var timer: (id: TimerID, instant: Instant)?
     private var hasShutDown = false
     /// Whether the last read may have left bytes in the socket.
     private var mayHaveLeft = false
