@@ -154,19 +154,19 @@ package final class Feed: Sendable {
     /// - `completion`: whether all of them are stored.
     /// - Returns: false when the inbox has no room for them now.
     func take(
-        _ parcel: OutboxBatch,
+        _ batch: OutboxBatch,
         of sender: String,
         _ completion: @escaping @Sendable (_ isKept: Bool) -> Void
     ) -> Bool {
         let now = WallClock.microseconds / 1_000
-        let arrivals = parcel.entries.map { entry in
+        let arrivals = batch.entries.map { entry in
             let message = InboxMessage(
                 receivedAtUnixMilliseconds: now,
                 sender: sender,
                 carrier: .lane,
                 payload: entry.payload
             )
-            let stream = SenderStream.outbox(parcel.identity)
+            let stream = SenderStream.outbox(batch.identity)
             return (message, StreamPosition(peer: sender, stream: stream, sequence: entry.number))
         }
         if let inboxStore {
