@@ -85,6 +85,18 @@ extension Session {
         answer(pending) { begin(stream, with: head, $0) }
     }
 
+    func answer(_ pending: PendingReply, with response: Response) {
+        answer(pending) { respond(response, $0) }
+    }
+
+    /// Ends the wait of a request, and sends its response, or the beginning of one.
+    func answer(_ pending: PendingReply, _ respond: (RequestNote) -> ServerEffect) {
+        forgetPending()
+        connection.borrow(from: &server.buffers)
+        pump(respond(pending.note))
+        endTurn()
+    }
+
     /// Completes a parked request if its handler has a response now.
     func checkParked(last: Bool) {
         guard let pending, case .parked(_, let check) = pending.kind else { return }

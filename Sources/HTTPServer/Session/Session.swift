@@ -366,19 +366,7 @@ class Session: ReadinessHandler, DeadlineHandler {
         return respond(server.router.problem(ServerProblem(fault)), note)
     }
 
-    func answer(_ pending: PendingReply, with response: Response) {
-        answer(pending) { respond(response, $0) }
-    }
-
-    /// Ends the wait of a request, and sends its response, or the beginning of one.
-    func answer(_ pending: PendingReply, _ respond: (RequestNote) -> ServerEffect) {
-        forgetPending()
-        connection.borrow(from: &server.buffers)
-        pump(respond(pending.note))
-        endTurn()
-    }
-
-    private func forgetPending(hasGone: Bool = false) {
+    func forgetPending(hasGone: Bool = false) {
         if let topic = pending?.topic { server.stopWaiting(self, on: topic, isStream: false) }
         if hasGone { pending?.whenGone?() }
         pending = nil
