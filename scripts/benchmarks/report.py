@@ -106,6 +106,10 @@ def read(path: str) -> Rounds:
         for line in lines:
             measurement, kind, what, number = line.split()
             taken.setdefault((measurement, kind, what), []).append(float(number))
+    for (measurement, kind, what), many in list(taken.items()):
+        if (measurement, what) == ("thousand", "many-cpu"):
+            few = taken[measurement, kind, "few-cpu"]
+            taken[measurement, kind, "growth"] = [a - b for a, b in zip(many, few)]
     return taken
 
 
@@ -169,13 +173,13 @@ def cells(result):
 HEADS = ["", "pingd", "beside", "its", "ratio", "goal", ""]
 
 
-def changes(taken: Rounds) -> Iterator[list[str]]:
+def changes(taken: Rounds, values: dict[Key, float]) -> Iterator[list[str]]:
     """Compares with another build of pingd. Equal builds are worse in about half of the rounds."""
     for (measurement, kind, what), ours in sorted(taken.items()):
         theirs = taken.get((measurement, "other", what))
         if kind != "pingd" or theirs is None:
             continue
-        now, before = statistics.median(ours), statistics.median(theirs)
+        now, before = values[measurement, kind, what], values[measurement, "other", what]
         change = f"{now / before * 100 - 100:+.1f} %" if before else ""
         worse = [a < b if what.endswith(GAINS) else a > b for a, b in zip(ours, theirs)]
         yield [f"{measurement} {what}", number(now), "before", number(before), change,
@@ -264,7 +268,7 @@ def main():
     taken = read(arguments.values)
     values = medians_of(taken)
     found = list(results(values))
-    compared = list(changes(taken))
+    compared = list(changes(taken, values))
     if compared:
         table(compared)
     else:
