@@ -1,26 +1,63 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What scripts/bench measures; sourced by it, after servers.bash. Each function starts what it
-# needs, prints lines of "WHAT NUMBER" for KIND, and ends what it has started. Which numbers become
-# a row, and of what they are a ratio, says scripts/benchmarks/report.py.
+# What scripts/bench measures; sourced by it, after turns.bash and servers.bash. Each measure_
+# function starts what it needs, prints lines of "WHAT NUMBER" for KIND, and ends what it has
+# started. scripts/benchmarks/report.py turns the numbers into rows.
 
 address() { echo "http://127.0.0.1:$((base + to_http))$1"; }
 
-measure_start() {
+# load "PID..." PREFIX SECONDS WRK-ARGUMENTS...: runs wrk and prints, each after PREFIX: cpu (us of
+# the servers per answered request), rate (requests per second), p50 and p99 (ms, of each turn),
+# resident (MiB of the first server, afterwards).
+load() {
+    local pids=() prefix=$2 before after
+    read -r -a pids <<< "$1"
+    shift 2
+    barrier
+    before=$(ticks_of "${pids[@]}")
+    run_wrk "$1" --latency "${@:2}" > "$scratch/wrk"
+    after=$(ticks_of "${pids[@]}")
+    if grep -Eq 'Non-2xx|Socket errors: .*(connect|write|timeout) [1-9]' "$scratch/wrk"; then
+        echo "bench: not every answer was a success" >&2
+        cat "$scratch/wrk" >&2
+        exit 1
+    fi
+    awk -v ticks=$((after - before)) -v hertz="$(getconf CLK_TCK)" -v prefix="$prefix" '
+        function ms(text) {
+            if (text ~ /us$/) return text / 1000
+            if (text ~ /ms$/) return text + 0
+            if (text ~ /m$/) return text * 60000
+            return text * 1000
+        }
+        $1 == "50%" { printf "%sp50 %.3f\n", prefix, ms($2) }
+        $1 == "99%" { printf "%sp99 %.3f\n", prefix, ms($2) }
+        / requests in / { requests += $1 }
+        $1 == "Requests/sec:" { rates += $2; turns++ }
+        END {
+            printf "%scpu %.3f\n", prefix, ticks * 1000000 / hertz / requests
+            printf "%srate %.0f\n", prefix, rates / turns
+        }' "$scratch/wrk"
+    resident_kib "${pids[0]}" |
+        awk -v prefix="$prefix" '{ printf "%sresident %.2f\n", prefix, $1 / 1024 }'
+}
+
+measure_start() { in_turns 10 time_start "$1"; }
+
+time_start() {
     local begun ended
     begun=${EPOCHREALTIME/[.,]/}
     run "$1" one 0
     wait_ready $((base + to_http)) "$(ready_path "$1")"
     ended=${EPOCHREALTIME/[.,]/}
     end_started
-    awk -v us=$((ended - begun)) 'BEGIN { printf "time %.1f\n", us / 1000 }'
+    awk -v us=$((ended - begun)) 'BEGIN { printf "time %.2f\n", us / 1000 }'
 }
 
 # Resident memory in a cluster of two that has been left alone for a while.
 measure_memory() {
     run_cluster "$1" 2
     pause "$settle"
-    resident_kib "${started[0]}" | awk '{ printf "resident %.1f\n", $1 / 1024 }'
+    resident_kib "${started[0]}" | awk '{ printf "resident %.2f\n", $1 / 1024 }'
     end_started
 }
 
@@ -49,7 +86,7 @@ measure_members() {
         run_cluster "$1" 3
         ! is_pingd "$1" || keep_body "$scratch/small"
     fi
-    load "${started[0]}" '' "${wrk_members[@]}" --duration "$members_seconds" "$(address /members)"
+    load "${started[0]}" '' "$members_seconds" "${wrk_members[@]}" "$(address /members)"
     end_started
 }
 
@@ -65,14 +102,13 @@ measure_thousand() {
         run_cluster "$1" 3
         ! is_pingd "$1" || keep_body "$scratch/small"
     fi
-    load "${started[0]}" few- "${wrk_members[@]}" --duration "$members_seconds" \
-        "$(address /members)"
+    load "${started[0]}" few- "$members_seconds" "${wrk_members[@]}" "$(address /members)"
     if [[ $1 != nginx ]]; then
         fill_table
         filled=${started[-1]}
     fi
     ! is_pingd "$1" || keep_body "$scratch/large"
-    load "${started[0]}" many- "${wrk_members[@]}" --duration "$members_seconds" "$(address $path)"
+    load "${started[0]}" many- "$members_seconds" "${wrk_members[@]}" "$(address $path)"
     # The rest of the cluster need not hear of a thousand deaths.
     [[ -z ${filled:-} ]] || end_all_nodes
     end_started
@@ -92,7 +128,7 @@ fill_table() {
 # A connection for each request.
 measure_connections() {
     run_cluster "$1" 3
-    load "${started[0]}" '' "${wrk_members[@]}" --duration "$members_seconds" \
+    load "${started[0]}" '' "$members_seconds" "${wrk_members[@]}" \
         --header 'Connection: close' "$(address /members)"
     end_started
 }
@@ -103,14 +139,14 @@ measure_send() {
     run "$1" sender 1 "$base"
     wait_ready $((base + to_http + 1)) "$(ready_path "$1")"
     wait_for 10 knows_all $((base + to_http + 1)) 2
-    load "${started[1]}" '' --threads 1 --connections 16 --duration "$send_seconds" \
+    load "${started[1]}" '' "$send_seconds" --threads 1 --connections 16 \
         --script scripts/benchmarks/send.lua "http://127.0.0.1:$((base + to_http + 1))/send" -- peer
     end_started
 }
 
 # send_all PID PREFIX [WAIT]: 64 connections that send to the member peer, from the node above it.
 send_all() {
-    load "$1" "$2" --threads 1 --connections 64 --duration "$send_seconds" \
+    load "$1" "$2" "$send_seconds" --threads 1 --connections 64 \
         --script scripts/benchmarks/send.lua "http://127.0.0.1:$((base + to_http + 1))/send" -- \
         peer note "${@:3}"
 }
@@ -146,8 +182,7 @@ measure_between() {
 measure_parked() {
     local before after holder
     run_cluster "$1" 3
-    load "${started[0]}" without- "${wrk_members[@]}" --duration "$members_seconds" \
-        "$(address /members)"
+    load "${started[0]}" without- "$members_seconds" "${wrk_members[@]}" "$(address /members)"
     before=$(resident_kib "${started[0]}")
     : > "$scratch/parked"
     python3 scripts/benchmarks/idle.py 127.0.0.1 "$((base + to_http))" "$parked" \
@@ -157,10 +192,9 @@ measure_parked() {
     wait_for 60 grep -q ready "$scratch/parked" ||
         { echo "bench: the connections were not opened: $(< "$scratch/parked")" >&2; exit 1; }
     after=$(resident_kib "${started[0]}")
-    load "${started[0]}" with- "${wrk_members[@]}" --duration "$members_seconds" \
-        "$(address /members)"
+    load "${started[0]}" with- "$members_seconds" "${wrk_members[@]}" "$(address /members)"
     kill -0 "$holder" 2> /dev/null || { cat "$scratch/parked" >&2; exit 1; }
-    awk -v kib=$((after - before)) 'BEGIN { printf "more %.1f\n", kib / 1024 }'
+    awk -v kib=$((after - before)) 'BEGIN { printf "more %.2f\n", kib / 1024 }'
     end_all_nodes
 }
 
@@ -172,7 +206,9 @@ counter() {
 
 # Five nodes, one of them asked for /members as quickly as it can answer: how quickly it answers
 # pings meanwhile, and whether anybody doubts anybody.
-measure_gossip() {
+measure_gossip() { in_turns 1 ping_under_load "$1"; }
+
+ping_under_load() {
     local i sum=0
     run_cluster "$1" 5
     wrk "${wrk_members[@]}" --duration "$((gossip_seconds + 2))" "$(address /members)" \
@@ -201,12 +237,14 @@ measure_gossip() {
 measure_fifty() {
     local before after
     run_cluster "$1" "$nodes"
+    barrier
     pause "$settle_idle"
     before=$(all_ticks)
     pause "$watched"
     after=$(all_ticks)
     echo "resident $(rollups Rss)"
     echo "share $(rollups Pss)"
+    barrier
     end_all_nodes
     awk -v ticks=$((after - before)) -v hertz="$(getconf CLK_TCK)" -v nodes="$nodes" \
         -v seconds="$watched" \

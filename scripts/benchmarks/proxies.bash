@@ -98,43 +98,44 @@ measure_proxy() {
     else
         url=http://127.0.0.1:$application_port/small
     fi
-    load "${started[-1]}" alone- --threads 1 --connections 1 --duration "$members_seconds" "$url"
-    load "${started[-1]}" '' "${wrk_members[@]}" --duration "$members_seconds" "$url"
+    load "${started[-1]}" alone- "$members_seconds" --threads 1 --connections 1 "$url"
+    load "${started[-1]}" '' "$members_seconds" "${wrk_members[@]}" "$url"
     if ! is_pingd "$1"; then
         run_nginx_proxy back $((front + 1)) "$application_port"
         run_nginx_proxy front "$front" $((front + 1))
         url=$(address /small)
     fi
-    load "${started[1]} ${started[2]}" chain- "${wrk_members[@]}" --duration "$members_seconds" \
-        "$url"
+    load "${started[1]} ${started[2]}" chain- "$members_seconds" "${wrk_members[@]}" "$url"
     end_started
     is_pingd "$1" || return 0
     make_keyring
     run_application "$application"
     run_proxied "$1" "PINGD_KEYRING=$scratch/keyring"
-    load "${started[1]} ${started[2]}" sealed- "${wrk_members[@]}" --duration "$members_seconds" \
-        "$url"
+    load "${started[1]} ${started[2]}" sealed- "$members_seconds" "${wrk_members[@]}" "$url"
     end_started
 }
 
 # peak_kib PID: the most memory that a process has ever had.
 peak_kib() { awk '$1 == "VmHWM:" { print $2 }' "/proc/$1/status"; }
 
-# large_body PREFIX: fetches it through both nodes, and prints MB per second and what the fatter of
-# the two needed for it beyond what it had before.
-large_body() {
-    local before=() after=() pid got
-    for pid in "${started[1]}" "${started[2]}"; do before+=("$(peak_kib "$pid")"); done
+# fetch_large PREFIX: fetches the large body through both nodes, and prints MB per second.
+fetch_large() {
+    local got
     got=$(curl --silent --fail --max-time 120 --output /dev/null \
         --write-out '%{size_download} %{speed_download}' "$(address /proxy/back/large)")
-    for pid in "${started[1]}" "${started[2]}"; do after+=("$(peak_kib "$pid")"); done
     [[ ${got% *} == $((bulk_mib * 1024 * 1024)) ]] ||
         { echo "bench: the body came as ${got% *} bytes" >&2; exit 1; }
-    awk -v prefix="$1" -v speed="${got#* }" -v a=$((after[0] - before[0])) \
-        -v b=$((after[1] - before[1])) 'BEGIN {
-            printf "%srate %.0f\n", prefix, speed / 1000000
-            printf "%smore %.1f\n", prefix, (a > b ? a : b) / 1024
-        }'
+    echo "${1}rate $((${got#* } / 1000000))"
+}
+
+# large_body PREFIX: prints the rate, and the most memory that the body added to one of the nodes.
+large_body() {
+    local before=() after=() pid
+    for pid in "${started[1]}" "${started[2]}"; do before+=("$(peak_kib "$pid")"); done
+    in_turns 3 fetch_large "$1"
+    for pid in "${started[1]}" "${started[2]}"; do after+=("$(peak_kib "$pid")"); done
+    awk -v prefix="$1" -v a=$((after[0] - before[0])) -v b=$((after[1] - before[1])) \
+        'BEGIN { printf "%smore %.2f\n", prefix, (a > b ? a : b) / 1024 }'
 }
 
 measure_bulk() {

@@ -3,18 +3,20 @@
 
     report.py VALUES [--json FILE] [--markdown FILE] [--plot FILE]
 
-VALUES has lines of "MEASUREMENT KIND WHAT NUMBER"; the median of equal ones counts.
+VALUES has lines of "ROUND MEASUREMENT KIND WHAT NUMBER". The median of the rounds counts.
 """
 import argparse
 import html
 import json
-import statistics
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
+from statistics import median
 
 # Measurement, kind, and what was measured.
 Key = tuple[str, str, str]
-Rounds = dict[Key, list[float]]
+# For each round, the figures of its turns.
+Taken = dict[Key, list[list[float]]]
 
 
 @dataclass
@@ -100,25 +102,24 @@ GAINS = ("rate", "pings")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd", "": ""}
 
 
-def read(path: str) -> Rounds:
-    taken: Rounds = {}
+def read(path: str) -> Taken:
+    taken: Taken = {}
     with open(path) as lines:
         for line in lines:
-            measurement, kind, what, number = line.split()
-            taken.setdefault((measurement, kind, what), []).append(float(number))
+            place, measurement, kind, what, number = line.split()
+            rounds = taken.setdefault((measurement, kind, what), [])
+            if len(rounds) < int(place):
+                rounds.append([])
+            rounds[-1].append(float(number))
     for (measurement, kind, what), many in list(taken.items()):
         if (measurement, what) == ("thousand", "many-cpu"):
             few = taken[measurement, kind, "few-cpu"]
-            taken[measurement, kind, "growth"] = [a - b for a, b in zip(many, few)]
+            taken[measurement, kind, "growth"] = [[a - b] for [a], [b] in zip(many, few)]
     return taken
 
 
-def medians_of(taken: Rounds) -> dict[Key, float]:
-    values = {key: statistics.median(numbers) for key, numbers in taken.items()}
-    for measurement, kind, what in list(values):
-        if (measurement, what) == ("thousand", "many-cpu"):
-            few = values[measurement, kind, "few-cpu"]
-            values[measurement, kind, "growth"] = values[measurement, kind, what] - few
+def medians_of(taken: Taken) -> dict[Key, float]:
+    values = {key: median(map(median, rounds)) for key, rounds in taken.items()}
     proxied, direct = (("proxy", kind, "alone-p50") for kind in ("pingd", "nginx"))
     if proxied in values and direct in values:
         values["proxy", "pingd", "added"] = values[proxied] - values[direct]
@@ -173,17 +174,23 @@ def cells(result):
 HEADS = ["", "pingd", "beside", "its", "ratio", "goal", ""]
 
 
-def changes(taken: Rounds, values: dict[Key, float]) -> Iterator[list[str]]:
-    """Compares with another build of pingd. Equal builds are worse in about half of the rounds."""
+def percent(now: float, before: float) -> float:
+    if now == before:
+        return 0
+    return (now - before) / abs(before) * 100 if before else math.copysign(math.inf, now)
+
+
+def changes(taken: Taken, values: dict[Key, float]) -> Iterator[list[str]]:
+    """Compares each turn with the other build's turn next to it, when the machine was as fast."""
     for (measurement, kind, what), ours in sorted(taken.items()):
         theirs = taken.get((measurement, "other", what))
         if kind != "pingd" or theirs is None:
             continue
-        now, before = values[measurement, kind, what], values[measurement, "other", what]
-        change = f"{now / before * 100 - 100:+.1f} %" if before else ""
-        worse = [a < b if what.endswith(GAINS) else a > b for a, b in zip(ours, theirs)]
-        yield [f"{measurement} {what}", number(now), "before", number(before), change,
-               f"worse in {sum(worse)} of {len(worse)}"]
+        rounds = [median(map(percent, a, b)) for a, b in zip(ours, theirs)]
+        worse = sum(change < 0 if what.endswith(GAINS) else change > 0 for change in rounds)
+        yield [f"{measurement} {what}", number(values[measurement, kind, what]), "before",
+               number(values[measurement, "other", what]), f"{median(rounds):+.1f} %",
+               f"worse in {worse} of {len(rounds)}"]
 
 
 def table(lines):
@@ -277,7 +284,7 @@ def main():
         write(arguments.markdown, markdown(found))
     if arguments.json:
         medians = [{"measurement": m, "kind": k, "what": w, "median": v,
-                    "rounds": taken.get((m, k, w), [])}
+                    "rounds": [median(turns) for turns in taken.get((m, k, w), [])]}
                    for (m, k, w), v in sorted(values.items())]
         write(arguments.json, [json.dumps({"rows": found, "medians": medians}, indent=1)])
     if arguments.plot:

@@ -168,37 +168,3 @@ rollups() {
         awk -v field="$1:" '$1 == field { print $2 }' "/proc/$pid/smaps_rollup"
     done | awk '{ sum += $1 } END { printf "%.2f\n", sum / 1024 / NR }'
 }
-
-# load "PID..." PREFIX WRK-ARGUMENTS...: runs wrk and prints, each after PREFIX: cpu (us of the
-# servers per answered request), rate (requests per second), p50 and p99 (ms), resident (MiB of the
-# first, afterwards).
-load() {
-    local pids=() prefix=$2 before after
-    read -r -a pids <<< "$1"
-    shift 2
-    before=$(ticks_of "${pids[@]}")
-    wrk --latency "$@" > "$scratch/wrk"
-    after=$(ticks_of "${pids[@]}")
-    if grep -Eq 'Non-2xx|Socket errors: .*(connect|write|timeout) [1-9]' "$scratch/wrk"; then
-        echo "bench: not every answer was a success" >&2
-        cat "$scratch/wrk" >&2
-        exit 1
-    fi
-    awk -v ticks=$((after - before)) -v hertz="$(getconf CLK_TCK)" -v prefix="$prefix" '
-        function ms(text) {
-            if (text ~ /us$/) return text / 1000
-            if (text ~ /ms$/) return text + 0
-            if (text ~ /m$/) return text * 60000
-            return text * 1000
-        }
-        $1 == "50%" { p50 = ms($2) }
-        $1 == "99%" { p99 = ms($2) }
-        / requests in / { requests = $1 }
-        $1 == "Requests/sec:" { rate = $2 }
-        END {
-            printf "%scpu %.3f\n", prefix, ticks * 1000000 / hertz / requests
-            printf "%srate %.0f\n%sp50 %.3f\n%sp99 %.3f\n", prefix, rate, prefix, p50, prefix, p99
-        }' "$scratch/wrk"
-    resident_kib "${pids[0]}" |
-        awk -v prefix="$prefix" '{ printf "%sresident %.1f\n", prefix, $1 / 1024 }'
-}

@@ -78,9 +78,9 @@ measure_tls() {
     # OpenSSL's own defaults: settings of this machine may choose slower curves for all programs.
     local -x OPENSSL_CONF=/dev/null
     run_secure "$1"
-    load "${started[0]}" '' "${wrk_members[@]}" --duration 2 "$(secure_address)"
-    handshakes full
-    handshakes tickets
+    load "${started[0]}" '' 2 "${wrk_members[@]}" "$(secure_address)"
+    in_turns 1 handshakes full
+    in_turns 1 handshakes tickets
     end_all_nodes
 }
 
