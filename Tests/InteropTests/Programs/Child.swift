@@ -4,6 +4,7 @@ import Dispatch
 import Foundation
 import Glibc
 import Synchronization
+import TestThreads
 
 /// A program started by a test: its output line by line, its input, its end.
 ///
@@ -45,7 +46,7 @@ final class Child: Sendable {
         let pid = pid
         Thread.detachNewThread {
             var status: Int32 = 0
-            while waitpid(pid, &status, 0) < 0 && errno == EINTR {}
+            uninterrupted { waitpid(pid, &status, 0) }
             let signal = status & 0x7F
             ending.append(signal == 0 ? (status >> 8) & 0xFF : 128 + signal)
         }
@@ -92,8 +93,7 @@ final class Child: Sendable {
             var rest: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 65_536)
             while true {
-                let count = read(descriptor, &buffer, buffer.count)
-                if count < 0 && errno == EINTR { continue }
+                let count = uninterrupted { read(descriptor, &buffer, buffer.count) }
                 guard count > 0 else { break }
                 rest += buffer[..<count]
                 while let end = rest.firstIndex(of: separator) {
