@@ -167,7 +167,7 @@ import Testing
             }
             let passage = try #require(proxied.upstream.events.withLock { $0 })
             for number in 1...3 {
-                passage.perform(.write(Array("data: \(number)\n\n".utf8)))
+                passage.perform(.write(ArraySlice("data: \(number)\n\n".utf8)))
                 while !text.contains("data: \(number)\n\n") {
                     text += String(decoding: try connection.receive(), as: UTF8.self)
                 }

@@ -81,7 +81,7 @@ final class Upstream: Sendable {
         router.onStreamed("/dies", for: .open) { request, passage in
             passage.perform([
                 .begin(Response(), length: request.rawQuery.flatMap { Int($0) }),
-                .write(Array("half".utf8)), .fail,
+                .write(ArraySlice("half".utf8)), .fail,
             ])
             return .open(patience: .seconds(60)) { _ in }
         }
@@ -108,12 +108,12 @@ final class Upstream: Sendable {
             ])
             return .open(patience: .seconds(60)) { event in
                 switch event {
-                case .content(let bytes): passage.perform(.write(bytes))
+                case .content(let bytes): passage.perform(.write(bytes[...]))
                 case .end:
                     ends.add()
                     // The first one is that of the request, which has no body.
                     guard ends.value > 1 else { return }
-                    passage.perform([.write(Array("bye".utf8)), .end(trailers: [:])])
+                    passage.perform([.write(ArraySlice("bye".utf8)), .end(trailers: [:])])
                 case .taken(let count): passage.perform(.want(count))
                 case .overdue: break
                 case .left: box.upstream.withLock { $0 }?.left.add()
@@ -157,7 +157,7 @@ final class Upstream: Sendable {
                 passage.perform(.begin(Response(fields: ["Trailer": "X-Sum"]), length: length))
             }
             switch event {
-            case .content(let bytes): passage.perform(.write(bytes))
+            case .content(let bytes): passage.perform(.write(bytes[...]))
             case .end(let trailers): passage.perform(.end(trailers: trailers))
             case .taken(let count): passage.perform(.want(count))
             case .overdue, .left: break
@@ -188,7 +188,7 @@ final class Upstream: Sendable {
             case .end:
                 let text = Array("\(sum.withLock { $0 })".utf8)
                 passage.perform([
-                    .begin(Response(), length: text.count), .write(text), .end(trailers: [:]),
+                    .begin(Response(), length: text.count), .write(text[...]), .end(trailers: [:]),
                 ])
             case .taken, .overdue, .left: break
             }
@@ -212,7 +212,7 @@ final class Upstream: Sendable {
                 left -= count
                 return (count, left == 0)
             }
-            if count > 0 { passage.perform(.write([UInt8](repeating: 0, count: count))) }
+            if count > 0 { passage.perform(.write(ArraySlice(repeating: 0, count: count))) }
             if isLast { passage.perform(.end(trailers: [:])) }
         }
 

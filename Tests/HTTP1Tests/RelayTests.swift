@@ -50,7 +50,8 @@ import Testing
             try #require(RelayWriter.request(Self.request))
             + RelayWriter.content(Array("hello".utf8)[...]) + RelayWriter.end(["X-Sum": "5"])
         let expected: [RelayEvent] = [
-            .request(Self.request), .content(Array("hello".utf8)), .end(trailers: ["X-Sum": "5"]),
+            .request(Self.request), .content(ArraySlice("hello".utf8)),
+            .end(trailers: ["X-Sum": "5"]),
         ]
         #expect(try Self.read([bytes], .request) == expected)
         #expect(try Self.read(bytes.map { [$0] }, .request) == expected)

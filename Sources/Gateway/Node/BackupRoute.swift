@@ -95,7 +95,7 @@ private final class BackupDownload: Sendable {
                 return backup.end()
             }
             unsent.store(piece.count, ordering: .relaxed)
-            client.perform(.write(piece))
+            client.perform(.write(piece[...]))
         }
     }
 }

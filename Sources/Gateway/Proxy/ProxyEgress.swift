@@ -155,7 +155,7 @@ private struct State {
             }
         case .content(let content):
             flow.forward(content.count)
-            toUpstream.append(.write(content))
+            toUpstream.append(.write(Array(content)))
         case .end(let trailers):
             if !isWhole { toUpstream.append(.finish(trailers)) }
         case .proceed, .response, .refusal:

@@ -113,8 +113,7 @@ package struct RelayReader: Sendable {
         guard count > 0 else { return nil }
         contentLeft -= count
         defer { index += count }
-        guard index > 0 || count < input.count else { return .content(input) }
-        return .content(Array(input[index..<index + count]))
+        return .content(input[index..<index + count])
     }
 
     // MARK: Heads
@@ -196,7 +195,8 @@ package enum RelayEvent: Equatable, Sendable {
     /// The remote node asks for the body of the request.
     case proceed
     case response(RelayedResponse)
-    case content([UInt8])
+    /// Shares the memory of the bytes that were handed in.
+    case content(ArraySlice<UInt8>)
     case end(trailers: HeaderFields)
     case refusal(RelayRefusal)
 }

@@ -19,7 +19,7 @@ package struct StreamedExchange: Sendable {
         /// Sends the head of a response, whose content follows; `length` is `nil` if unknown.
         case begin(Response, length: Int?)
         /// Sends more content; `StreamedEvent.taken` reports its progress.
-        case write([UInt8])
+        case write(ArraySlice<UInt8>)
         case end(trailers: HeaderFields)
         /// Accepts the protocol that the request asks for, with a response of status 101.
         ///

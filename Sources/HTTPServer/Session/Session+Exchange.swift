@@ -48,7 +48,7 @@ extension Session {
         case .write(let content):
             guard exchange.hasBegun else { return .wait }
             exchange.unsent += content.count
-            connection.send(content[...], at: now)
+            connection.send(content, at: now)
         case .end(let trailers):
             guard exchange.hasBegun else { return breakOff(exchange) }
             self.exchange = nil
