@@ -114,13 +114,17 @@ measure_thousand() {
     end_started
 }
 
+# Each process has a thousand members, because each member needs two descriptors.
 fill_table() {
-    : > "$scratch/filled"
-    "$gomembers" -count 1000 -port "$((base + many_offset))" -join "127.0.0.1:$base" \
-        <&"$silence" > "$scratch/filled" 2>&1 &
-    started+=($!)
-    wait_for 120 grep -q ready "$scratch/filled" ||
-        { echo "bench: the members did not join: $(< "$scratch/filled")" >&2; exit 1; }
+    local first
+    for ((first = 0; first < many; first += 1000)); do
+        : > "$scratch/filled"
+        "$gomembers" -first "$first" -count 1000 -port "$((base + many_offset))" \
+            -join "127.0.0.1:$base" <&"$silence" > "$scratch/filled" 2>&1 &
+        started+=($!)
+        wait_for 300 grep -q ready "$scratch/filled" ||
+            { echo "bench: the members did not join: $(< "$scratch/filled")" >&2; exit 1; }
+    done
     # What they have to tell is told first.
     pause "$settle_many"
 }
@@ -139,14 +143,14 @@ measure_send() {
     run "$1" sender 1 "$base"
     wait_ready $((base + to_http + 1)) "$(ready_path "$1")"
     wait_for 10 knows_all $((base + to_http + 1)) 2
-    load "${started[1]}" '' "$send_seconds" --threads 1 --connections 16 \
+    load "${started[1]}" '' "$send_seconds" --threads 1 --connections "$senders" \
         --script scripts/benchmarks/send.lua "http://127.0.0.1:$((base + to_http + 1))/send" -- peer
     end_started
 }
 
 # send_all PID PREFIX [WAIT]: 64 connections that send to the member peer, from the node above it.
 send_all() {
-    load "$1" "$2" "$send_seconds" --threads 1 --connections 64 \
+    load "$1" "$2" "$send_seconds" "${wrk_members[@]}" \
         --script scripts/benchmarks/send.lua "http://127.0.0.1:$((base + to_http + 1))/send" -- \
         peer note "${@:3}"
 }

@@ -57,7 +57,6 @@ run_nginx_proxy() {
 # before it counts, so that the system has its pages.
 make_application() {
     application=$scratch/application
-    [[ -d $application ]] && return
     mkdir -p "$application"
     head -c 1024 /dev/zero | tr '\\0' x > "$application/small"
     truncate --size "${bulk_mib}M" "$application/large"
@@ -121,7 +120,7 @@ peak_kib() { awk '$1 == "VmHWM:" { print $2 }' "/proc/$1/status"; }
 # fetch_large PREFIX: fetches the large body through both nodes, and prints MB per second.
 fetch_large() {
     local got
-    got=$(curl --silent --fail --max-time 120 --output /dev/null \
+    got=$(curl --silent --fail --max-time 600 --output /dev/null \
         --write-out '%{size_download} %{speed_download}' "$(address /proxy/back/large)")
     [[ ${got% *} == $((bulk_mib * 1024 * 1024)) ]] ||
         { echo "bench: the body came as ${got% *} bytes" >&2; exit 1; }

@@ -96,10 +96,28 @@ ROWS = [
     Row("CPU of 1 of 50 idle, per second", "fifty", "cpu", "ms", "go", ratio_at_most=0.5),
     Row("resident, 1 of 50 idle", "fifty", "resident", "MiB", "go", ratio_at_most=0.75),
     Row("the same, shared pages divided", "fifty", "share", "MiB", "go"),
+    *(Row(title, "tenfold", what, unit, "tenth") for title, what, unit in [
+        (f"{MEMBERS} by 640 connections, CPU each", "members-cpu", "us"),
+        ("POST /send to a Go peer by 160, CPU each", "send-cpu", "us"),
+        ("POST /send between two nodes by 640, CPU each", "between-cpu", "us"),
+        ("the same, delivered to a journal", "between-stored-cpu", "us"),
+        ("proxied GET by 640, CPU of both nodes", "proxy-chain-cpu", "us"),
+        ("the same, encrypted", "proxy-sealed-cpu", "us"),
+        ("proxied body of 10 GiB", "bulk-plain-rate", "MB/s"),
+        ("the same, encrypted", "bulk-sealed-rate", "MB/s"),
+        ("resident that the body adds", "bulk-plain-more", "MiB"),
+        (f"{MEMBERS} of 10,000 members, CPU for each 1,000", "thousand-many-cpu", "us"),
+        ("the same, resident for each 1,000", "thousand-many-resident", "MiB"),
+        ("10,000 parked connections, resident for each 1,000", "parked-more", "MiB"),
+        ("the same with TLS, the node included", "idle_tls-resident", "MiB"),
+        ("CPU of 1 of 100 idle, per second", "fifty-cpu", "ms"),
+        ("resident, 1 of 100 idle", "fifty-resident", "MiB"),
+    ]),
 ]
 # What is better when it is more; of everything else less is.
 GAINS = ("rate", "pings")
-NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd", "": ""}
+NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
+         "tenth": "a tenth of the size", "": ""}
 
 
 def read(path: str) -> Taken:

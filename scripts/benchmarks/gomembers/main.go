@@ -62,8 +62,8 @@ func passive(name string, port int) *memberlist.Memberlist {
 	return list
 }
 
-func run(count, port int, join string) {
-	for i := 0; i < count; i++ {
+func run(first, count, port int, join string) {
+	for i := first; i < first+count; i++ {
 		list := passive(fmt.Sprintf("member-%04d", i), port+i)
 		if _, err := list.Join([]string{join}); err != nil {
 			log.Fatal(err)
@@ -107,7 +107,8 @@ func ping(target string, port int, every, duration time.Duration) {
 
 func main() {
 	count := flag.Int("count", 0, "members to run")
-	port := flag.Int("port", 22000, "the first one's port")
+	first := flag.Int("first", 0, "the number of the first one")
+	port := flag.Int("port", 22000, "the port of number 0")
 	join := flag.String("join", "", "whom they join")
 	target := flag.String("ping", "", "NAME=HOST:PORT to ping instead")
 	every := flag.Duration("every", 20*time.Millisecond, "between two pings")
@@ -116,6 +117,6 @@ func main() {
 	if *target != "" {
 		ping(*target, *port, *every, *duration)
 	} else {
-		run(*count, *port, *join)
+		run(*first, *count, *port, *join)
 	}
 }
