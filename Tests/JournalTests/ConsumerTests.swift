@@ -194,16 +194,6 @@ struct ConsumerTests {
 
     // MARK: Cost
 
-    /// Returns how many instructions of SQLite `body` takes.
-    private func steps(
-        _ journal: JournalStore,
-        _ body: () async throws -> Void
-    ) async throws -> Int {
-        let before = try await journal.perform(.steps())
-        try await body()
-        return try await journal.perform(.steps()) - before
-    }
-
     /// The instructions for a lease of one message, for one of an expired message, and for the list
     /// of consumers, with so many messages in the inbox and so many expired leases.
     private func costs(messages: Int, expired: Int) async throws -> [Int] {
@@ -217,7 +207,7 @@ struct ConsumerTests {
             _ = try await journal.perform(.receive(arrivals))
             // Prepares the statements.
             for name in ["new", "late"] { _ = try await lease(journal, name, limit: 1) }
-            let new = try await steps(journal) { _ = try await lease(journal, "new", limit: 1) }
+            let new = try await journal.steps { _ = try await lease(journal, "new", limit: 1) }
             let large = JournalOperation.lease(
                 to: "late",
                 limit: expired,
@@ -227,11 +217,11 @@ struct ConsumerTests {
             _ = try await journal.perform(large)
             folder.wall += 30_000
             _ = try await lease(journal, "late", limit: 1)
-            let again = try await steps(journal) {
+            let again = try await journal.steps {
                 let lease = try await lease(journal, "late", limit: 1)
                 #expect(lease.entries.map(\.attempt) == [2])
             }
-            let list = try await steps(journal) { _ = try await journal.perform(.consumers()) }
+            let list = try await journal.steps { _ = try await journal.perform(.consumers()) }
             return [new, again, list]
         }
     }
@@ -261,7 +251,7 @@ struct ConsumerTests {
                 #expect(journal.statistics.deadLetters > 0)
                 let letters = JournalOperation.deadLetters(of: "one", limit: 9, payloadBytes: 99)
                 _ = try await journal.perform(letters)
-                return try await steps(journal) { _ = try await journal.perform(letters) }
+                return try await journal.steps { _ = try await journal.perform(letters) }
             }
         }
         #expect(try await cost(others: 10) == cost(others: 100))

@@ -119,6 +119,13 @@ extension JournalStore {
         try await perform(.page(from: 0, limit: .max, payloadBytes: .max)).entries
     }
 
+    /// Returns how many instructions of SQLite `body` takes.
+    func steps(_ body: () async throws -> Void) async throws -> Int {
+        let before = try await perform(.steps())
+        try await body()
+        return try await perform(.steps()) - before
+    }
+
     /// Stores a message of a peer's stream.
     func receive(
         _ message: JournalMessage,

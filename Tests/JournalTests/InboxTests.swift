@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import TestThreads
 import Testing
 
@@ -111,6 +112,64 @@ struct InboxTests {
             let highest = try await journal.perform(.highest(of: "beta", in: .outbox(.max)))
             #expect(highest == 9)
             #expect(try await journal.perform(.highest(of: "beta", in: .outbox(3))) == nil)
+        }
+    }
+
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func `messages that come together are stored as if each came alone`(seed: UInt64) async throws {
+        var random = SplitMix64(seed: seed)
+        // Swift takes the first two names for equal; the journal does not.
+        let peers = ["\u{E9}", "e\u{301}", "beta"]
+        let streams: [SenderStream] = [.outbox(1), .lane(high: 1, low: 1), .lane(high: 1, low: 2)]
+        var (peer, stream) = (0, 0)
+        let arrivals: [(JournalMessage, StreamPosition?)] = (0..<200).map { number in
+            if random.next() % 4 == 0 { peer = Int(random.next() % 3) }
+            if random.next() % 6 == 0 { stream = Int(random.next() % 3) }
+            let sequence = UInt64(number) + random.next() % 12
+            let place = StreamPosition(
+                peer: peers[peer],
+                stream: streams[stream],
+                sequence: sequence
+            )
+            return (JournalMessage("\(number)"), place)
+        }
+        func store(inBatchesOf size: Int) async throws -> ([AppendResult], [UInt64?]) {
+            var (results, highest) = ([AppendResult](), [UInt64?]())
+            try await Folder().once { journal async throws in
+                for first in stride(from: 0, to: arrivals.count, by: size) {
+                    let batch = Array(arrivals[first..<first + size])
+                    results += try await journal.perform(.receive(batch))
+                }
+                for peer in peers {
+                    for stream in streams {
+                        highest.append(try await journal.perform(.highest(of: peer, in: stream)))
+                    }
+                }
+            }
+            return (results, highest)
+        }
+        let (alone, together) = (try await store(inBatchesOf: 1), try await store(inBatchesOf: 20))
+        #expect(alone.0.contains(.repeated))
+        #expect(together.0 == alone.0)
+        #expect(together.1 == alone.1)
+    }
+
+    @Test func `the position in a stream costs the same for any number of messages`() async throws {
+        try await folder.once { journal async throws in
+            func steps(_ numbers: Range<UInt64>, inStream: Bool) async throws -> Int {
+                let arrivals = numbers.map { number in
+                    let place = StreamPosition(peer: "beta", stream: .outbox(1), sequence: number)
+                    return (JournalMessage("x"), inStream ? place : nil)
+                }
+                return try await journal.steps { _ = try await journal.perform(.receive(arrivals)) }
+            }
+            func cost(_ numbers: Range<UInt64>) async throws -> Int {
+                try await steps(numbers, inStream: true) - steps(numbers, inStream: false)
+            }
+            _ = try await cost(1..<2)
+            let (few, many) = (try await cost(10..<20), try await cost(100..<200))
+            #expect(few > 0)
+            #expect(many == few)
         }
     }
 

@@ -15,13 +15,15 @@ extension JournalOperation {
         return .writing(bytes: bytes) { journal throws(StorageFailure) in
             var results: [AppendResult] = []
             results.reserveCapacity(messages.count)
+            var streams = StreamCursor()
             for (message, position) in messages {
-                if let position, try !journal.advanceStream(to: position) {
+                if let position, try !streams.advance(to: position, in: &journal) {
                     results.append(.repeated)
                 } else {
                     results.append(.stored(sequence: try journal.append(message)))
                 }
             }
+            try streams.save(in: &journal)
             return results
         }
     }

@@ -54,12 +54,47 @@ extension JournalOperation {
     }
 }
 
+/// Advances streams for the messages of one operation.
+///
+/// Of consecutive messages of one stream, it stores only the first position and the last. Storing
+/// each would take two more statements for each message.
+struct StreamCursor {
+    /// The position of the last new message.
+    private var latest: StreamPosition?
+    private var isSaved = true
+
+    /// - Returns: false if this or a later message of the stream was received before.
+    mutating func advance(
+        to position: StreamPosition,
+        in journal: inout JournalTransaction
+    ) throws(StorageFailure) -> Bool {
+        if let previous = latest, previous.isOfSameStream(as: position) {
+            guard previous.sequence < position.sequence else { return false }
+            (latest, isSaved) = (position, false)
+            return true
+        }
+        try save(in: &journal)
+        guard try journal.advanceStream(to: position) else { return false }
+        latest = position
+        return true
+    }
+
+    /// Stores the last position; call it before the operation ends.
+    mutating func save(in journal: inout JournalTransaction) throws(StorageFailure) {
+        guard !isSaved, let latest else { return }
+        _ = try journal.advanceStream(to: latest)
+        isSaved = true
+    }
+}
+
 extension JournalTransaction {
     /// Stores the position of a message that has just come.
     ///
     /// - Returns: false, and nothing is stored, if this or a later message of the stream was
     ///   received before.
-    mutating func advanceStream(to position: StreamPosition) throws(StorageFailure) -> Bool {
+    fileprivate mutating func advanceStream(
+        to position: StreamPosition
+    ) throws(StorageFailure) -> Bool {
         let key: [StoredValue] = [.name(position.peer), .bytes(position.stream.bytes)]
         let row = try connection.row(
             "SELECT highest FROM stream WHERE peer = ? AND stream = ?",
@@ -127,6 +162,11 @@ package struct StreamPosition: Equatable, Sendable {
         self.peer = peer
         self.stream = stream
         self.sequence = sequence
+    }
+
+    /// Compares the names byte by byte, as the table does.
+    fileprivate func isOfSameStream(as other: StreamPosition) -> Bool {
+        stream == other.stream && peer.utf8.elementsEqual(other.peer.utf8)
     }
 }
 
