@@ -62,11 +62,27 @@ package enum Timestamp {
         let day = ofYear - (153 * marchMonth + 2) / 5 + 1
         let month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
         let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        let date = "\(padded(year, 4))-\(padded(month, 2))-\(padded(day, 2))"
-        let clock =
-            "\(padded(ofDay / 3_600_000, 2)):\(padded(ofDay / 60_000 % 60, 2))"
-            + ":\(padded(ofDay / 1_000 % 60, 2)).\(padded(ofDay % 1_000, 3))"
-        return "\(date)T\(clock)Z"
+        // Every received message gets such a text; interpolation takes nearly three times as long.
+        return String(unsafeUninitializedCapacity: 24) { text in
+            var end = 0
+            func append(_ number: Int64, width: Int, _ separator: Unicode.Scalar) {
+                var rest = number
+                for place in (end..<end + width).reversed() {
+                    text[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+                    rest /= 10
+                }
+                text[end + width] = UInt8(ascii: separator)
+                end += width + 1
+            }
+            append(year, width: 4, "-")
+            append(month, width: 2, "-")
+            append(day, width: 2, "T")
+            append(ofDay / 3_600_000, width: 2, ":")
+            append(ofDay / 60_000 % 60, width: 2, ":")
+            append(ofDay / 1_000 % 60, width: 2, ".")
+            append(ofDay % 1_000, width: 3, "Z")
+            return end
+        }
     }
 
     /// Reads a time of RFC 3339, with any offset from UTC; `nil` for anything else.
@@ -135,11 +151,6 @@ package enum Timestamp {
             guard let next = text.popFirst(), separators.utf8.contains(next) else { return nil }
         }
         return digits.reduce(0) { $0 * 10 + Int64($1 - 0x30) }
-    }
-
-    private static func padded(_ number: Int64, _ width: Int) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
 }
 
