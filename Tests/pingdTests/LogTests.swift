@@ -148,6 +148,11 @@ import Testing
             writer.flush(within: .seconds(20))
         }
         #expect(losses.all == [.failed(errno: EPIPE)])
+        // Empties the backlog. The writer would try again, when the descriptor is another test's.
+        let nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        dup2(nowhere, pipe.fileHandleForWriting.fileDescriptor)
+        close(nowhere)
+        writer.flush(within: .seconds(20))
         withExtendedLifetime(pipe) {}
     }
 }
