@@ -16,14 +16,18 @@ package struct LocalRequest {
     }
 
     /// Nobody listens, or the connection broke before the answer was whole.
-    package struct Broken: Error {}
+    package struct Broken: Error {
+        let step: String
+        /// The system's error; 0 if no call has failed.
+        var number: Int32 = errno
+    }
 
     package static func ask(
         _ line: String,
         _ port: UInt16,
         fields: [String] = ["Content-Type: application/json"],
         body: String = "",
-        within seconds: Int = 60
+        within seconds: Int = 300
     ) throws -> Answer {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         defer { close(descriptor) }
@@ -44,14 +48,14 @@ package struct LocalRequest {
                 connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
             }
         }
-        guard isConnected else { throw Broken() }
+        guard isConnected else { throw Broken(step: "connect") }
         let head = [
             "\(line) HTTP/1.1", "Host: localhost", "Connection: close",
             "Content-Length: \(body.utf8.count)",
         ]
         let text = (head + fields).joined(separator: "\r\n") + "\r\n\r\n" + body
         guard send(descriptor, text, text.utf8.count, Int32(MSG_NOSIGNAL)) == text.utf8.count
-        else { throw Broken() }
+        else { throw Broken(step: "send") }
         return try answer(in: received(descriptor))
     }
 
@@ -60,14 +64,16 @@ package struct LocalRequest {
         var piece = [UInt8](repeating: 0, count: 65_536)
         while true {
             let count = uninterrupted { recv(descriptor, &piece, piece.count, 0) }
-            guard count >= 0 else { throw Broken() }
+            guard count >= 0 else { throw Broken(step: "receive") }
             if count == 0 { return data }
             data.append(contentsOf: piece.prefix(count))
         }
     }
 
     private static func answer(in data: Data) throws -> Answer {
-        guard let end = data.firstRange(of: Data("\r\n\r\n".utf8)) else { throw Broken() }
+        guard let end = data.firstRange(of: Data("\r\n\r\n".utf8)) else {
+            throw Broken(step: "head", number: 0)
+        }
         let lines = String(decoding: data[..<end.lowerBound], as: UTF8.self)
             .components(separatedBy: "\r\n")
         let body = data[end.upperBound...]
@@ -79,7 +85,7 @@ package struct LocalRequest {
         let words = lines[0].split(separator: " ")
         // 204 has neither a body nor its length.
         guard words.count > 1, let status = Int(words[1]), status == 204 || length == body.count
-        else { throw Broken() }
+        else { throw Broken(step: "body", number: 0) }
         return Answer(status: status, body: Data(body))
     }
 }

@@ -112,10 +112,10 @@ import Testing
         async throws
     {
         try await Self.run { served in
-            let taker = try served.open("GET /rpc/next?wait=5m&methods=big")
+            let taker = try served.open("GET /rpc/next?wait=5m&lease=5m&methods=big")
             try await served.parks(1)
             let body = [UInt8](repeating: 0x78, count: 1 << 20)
-            let caller = try served.open("POST /rpc/node1/big", body: body)
+            let caller = try served.open("POST /rpc/node1/big?timeout=60s", body: body)
             let taken: Taken = try taker.answer().decoded()
             #expect(taken.bytes == 1 << 20 && taken.text?.utf8.count == 1 << 20)
             #expect(try served.ask("POST /rpc/\(taken.id)/reply", body: body).status == 204)
@@ -136,7 +136,7 @@ import Testing
     @Test func `an application's failure comes with its words`() async throws {
         try await Self.run { served in
             try announce(served)
-            let caller = try served.open("POST /rpc/node1/a", body: [])
+            let caller = try served.open("POST /rpc/node1/a?timeout=60s", body: [])
             let taken: Taken = try served.ask("GET /rpc/next?wait=60s").decoded()
             _ = try served.ask(
                 "POST /rpc/\(taken.id)/reply?status=failed",
@@ -172,7 +172,7 @@ import Testing
             try await served.parks(0)
             let taker = try served.open("GET /rpc/next?wait=5m")
             try await served.parks(1)
-            let caller = try served.open("POST /rpc/node1/a", body: [])
+            let caller = try served.open("POST /rpc/node1/a?timeout=60s", body: [])
             let taken: Taken = try taker.answer().decoded()
             #expect(taken.attempt == 1 && gone.isEmpty)
             _ = try served.ask("POST /rpc/\(taken.id)/reply", body: Array("ok".utf8))

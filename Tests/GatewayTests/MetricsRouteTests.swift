@@ -190,7 +190,10 @@ import Testing
                         var last: [String: Double] = [:]
                         for _ in 0..<10 {
                             _ = try served.ask("GET /members")
-                            let page = try served.metrics().growing
+                            let scrape = try served.metrics()
+                            // After 2 s, a scrape leaves out the counts of the HTTP threads.
+                            if scrape.value("pingd_http_requests_in_flight") == nil { continue }
+                            let page = scrape.growing
                             for (series, value) in last {
                                 #expect(page[series] ?? -1 >= value, "\(series) fell")
                             }

@@ -16,6 +16,8 @@ struct FullDiskTests {
 
     private static let node = [
         "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--profile", "local",
+        // Under a sanitizer, a page of large messages takes longer than the default.
+        "--http-write-timeout", "10m",
     ]
 
     /// A running node and the ports that it has chosen.
