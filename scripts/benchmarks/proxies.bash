@@ -53,14 +53,11 @@ run_nginx_proxy() {
     }"
 }
 
-# make_application: files to serve; the large one is a hole, which costs no disk, and is read once
-# before it counts, so that the system has its pages.
+# make_application: a folder with a small file to serve.
 make_application() {
     application=$scratch/application
     mkdir -p "$application"
     head -c 1024 /dev/zero | tr '\\0' x > "$application/small"
-    truncate --size "${bulk_mib}M" "$application/large"
-    cat "$application/large" > /dev/null
 }
 
 # run_proxied KIND [SETTING=VALUE...]: two nodes, the second one beside the application.
@@ -139,6 +136,9 @@ large_body() {
 
 measure_bulk() {
     make_application
+    # A hole costs no disk. It is read once before it counts, so that the system has its pages.
+    truncate --size "${bulk_mib}M" "$application/large"
+    cat "$application/large" > /dev/null
     run_application "$application"
     run_proxied "$1"
     large_body plain-
