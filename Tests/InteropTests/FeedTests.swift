@@ -84,7 +84,8 @@ extension RealPrograms {
             async throws
         {
             try await Scene.play { scene in
-                let first = try await scene.pingd("swift1")
+                // The profile's two copies could both go to go1. Of twelve, swift2 gets several.
+                let first = try await scene.pingd("swift1", ["--retransmit-mult", "12"])
                 let second = try await scene.pingd("swift2", ["--join", first.address])
                 let go = try await scene.goPeer("go1", ["-join", first.address])
                 try await second.sees(alive: "go1", "swift1", "swift2")
@@ -94,6 +95,9 @@ extension RealPrograms {
                 _ = try await second.inbox(holds: 1)
                 try await eventually("all of it to be told", within: .untilSynced) {
                     try await first.ask("/self").body.contains(#""user-broadcasts":0"#)
+                }
+                try await eventually("a second copy to come", within: .untilSynced) {
+                    try await second.counters()["broadcast-repeats-dropped"] ?? 0 > 0
                 }
                 // The Go library sends each broadcast twice, sometimes both times to one member.
                 try await eventually("the Go node's broadcast to come", within: .untilSynced) {

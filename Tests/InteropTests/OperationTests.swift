@@ -21,7 +21,12 @@ extension RealPrograms {
         {
             try await Scene.play { scene in
                 var nodes: [Pingd] = []
-                for number in 1...5 { nodes.append(try await scene.pingd("node\(number)")) }
+                // With the profile's two copies, a node may miss the goodbye and see a death.
+                for number in 1...5 {
+                    nodes.append(
+                        try await scene.pingd("node\(number)", ["--retransmit-mult", "12"])
+                    )
+                }
                 let names = nodes.map(\.name)
                 // The last address is where nobody listens.
                 let others = (nodes.dropFirst().map(\.address) + ["127.0.0.1:9"])

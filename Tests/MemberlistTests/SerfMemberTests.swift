@@ -143,7 +143,11 @@ import Wire
             settings.delegateVersions = .serf
             settings.news = changes.hear
         }
-        let plain = try await Cluster.node("plain") { $0.delegateVersions = .serf }
+        let plain = try await Cluster.node("plain") { settings in
+            settings.delegateVersions = .serf
+            // The profile's two copies of a broadcast could both go to the dead member.
+            settings.profile.retransmitMult = 12
+        }
         let lost = try await Cluster.node("lost") { $0.delegateVersions = .serf }
         for other in [plain, lost] { _ = await other.join([node.boundAddress]) }
         await lost.shutdown()
