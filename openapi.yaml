@@ -1927,12 +1927,14 @@ paths:
   /broadcast:
     post:
       operationId: broadcastMessage
-      summary: Send a message to all members by gossip
+      summary: Send a message to random members by gossip
       description: |
         The payload is put into gossip packets for random members, as often as news about a member:
         by default 4 times the number of digits of the cluster's size. Members do not relay or
-        confirm it. In a small cluster, all members probably get it; with more than about ten, some
-        may not. This node does not receive it itself.
+        confirm it, and this node does not receive it itself.
+
+        By default, all members probably get it in a cluster of up to four. In a larger cluster,
+        expect some to miss it. To reach all members, use `POST /send` or `POST /events/{name}`.
 
         The response comes when the message is queued. `GET /messages` describes how receivers treat
         repetitions.

@@ -87,7 +87,7 @@ struct SendRoute: Sendable {
     }
 }
 
-/// `POST /broadcast`: gossips a message to all members.
+/// `POST /broadcast`: gossips a message to random members.
 struct BroadcastRoute: Sendable {
     private static let patience: Duration = .seconds(2)
 

@@ -108,8 +108,8 @@ public enum BroadcastOutcome: Sendable, Equatable {
     /// The broadcast was sent as often as it had to be: `RetransmitMult` times the number of digits
     /// of the cluster's size, each time to a random member.
     ///
-    /// In a small cluster probably everyone has it, most of them more than once. Members do not
-    /// confirm it.
+    /// With the LAN profile, all members probably have it in a cluster of up to four. In a larger
+    /// one, expect some to have missed it. Members do not confirm it.
     case told
     /// A newer broadcast of the same name replaced this one before it was sent that often.
     case replaced

@@ -9,11 +9,12 @@ import Terminal
 struct BroadcastCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "broadcast",
-        abstract: "Gossips a message to all members, without confirmation.",
+        abstract: "Gossips a message to random members, without confirmation.",
         discussion: """
             The message travels in the packets of gossip, so it must fit into one (about 1,390 \
-            bytes). No member confirms it; MEMBERS counts those that gossip can reach. To know \
-            which members received a message, use pingctl send.
+            bytes). No member relays or confirms it; MEMBERS counts those that may get it. In a \
+            cluster of more than four, expect some to miss it. To reach all members, use pingctl \
+            send or pingctl event.
 
             EXAMPLES
               pingctl broadcast --text 'cache 17 is stale'
