@@ -36,8 +36,13 @@ import Wire
     }
 
     /// memberlist's own number of transmissions leaves a member out in one of 13 such clusters.
-    @Test func `in a small Serf cluster, no member waits for a push/pull to know a newcomer`() {
-        for seed in 1...UInt64(runsEveryTest ? 300 : 15) {
+    ///
+    /// Each case has 15 seeds: under a sanitizer, one case with all would count as hanging.
+    @Test(arguments: Array(stride(from: UInt64(1), through: runsEveryTest ? 300 : 15, by: 15)))
+    func `in a small Serf cluster, no member waits for a push/pull to know a newcomer`(
+        firstSeed: UInt64
+    ) {
+        for seed in firstSeed..<firstSeed + 15 {
             var settings = ClusterSettings(nodes: 9)
             settings.speaksSerf = true
             settings.membership.pushPullInterval = .zero
