@@ -39,6 +39,8 @@ extension RealPrograms {
             ghosts: Int = 1
         ) async throws -> HostileNodes {
             var options = ["--probe-interval", "0s", "--inbox-messages", "1000"]
+            // A push/pull with a ghost fails, and would be counted among the attacker's streams.
+            options += ["--push-pull-interval", "0s"]
             if isSealed { options += ["--key", Data(key).base64EncodedString()] }
             let nodes = try await HostileNodes.start(scene, options)
             let encoder = PacketEncoder(
