@@ -104,6 +104,13 @@ extension RealPrograms {
                     try await page.run("location.hash = 'name=' + encodeURIComponent('\(filter)')")
                     try await page.waits("what fits \(filter)", until: Self.isLive(rows))
                 }
+                // The page may write its old filters back before it is told of the new address.
+                try await page.run(
+                    "const old = location.href; location.hash = 'name=db-1';"
+                        + "history.replaceState(null, '', old)"
+                )
+                try await page.waits("the member of the new address", until: Self.isLive(1))
+                #expect(try await page.value("location.hash") == "#name=db-1")
                 try await page.close()
             }
         }

@@ -247,4 +247,8 @@ const readAddress = () => {
   order = null;
   open(parts.get("member"));
 };
-addEventListener("hashchange", readAddress);
+addEventListener("hashchange", event => {
+  // The timer above may have written the old filters since the address changed.
+  if (location.href !== event.newURL) history.replaceState(null, "", event.newURL);
+  readAddress();
+});
