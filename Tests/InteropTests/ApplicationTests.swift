@@ -210,7 +210,7 @@ extension RealPrograms {
                 let page = try await BrowserPage(in: scene)
                 // The dashboard has the token in this very tab.
                 try await page.go(to: node.url)
-                try await page.waits("the dashboard", until: "document.getElementById('token')")
+                try await page.waits("the form", until: "document.activeElement?.id === 'token'")
                 try await page.run(
                     "document.getElementById('token').value = 's3cret';"
                         + "document.querySelector('#unlock button').click()"

@@ -16,10 +16,13 @@ extension RealPrograms {
                 let before = try await nodes.victim.counters()
                 let warm = try #require(ProcessFigures(of: nodes.victim.child))
                 try await Attacker.attack(nodes.victim, net: 71) { attacker in
+                    // One at a time: a debug build needs seconds for all, and probes would wait.
                     for bomb in Self.packetBombs() {
-                        for _ in 0..<20 { try attacker.packet(bomb) }
+                        for _ in 0..<20 {
+                            try attacker.packet(bomb)
+                            try attacker.drain()
+                        }
                     }
-                    try attacker.drain()
                     for bomb in Self.streamBombs() {
                         for _ in 0..<10 { try attacker.stream(bomb) }
                     }
