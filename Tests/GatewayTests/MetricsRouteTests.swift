@@ -184,28 +184,29 @@ import Testing
 
     @Test func `many scrapes at once, on several threads, agree in the end`() async throws {
         try await ServedNode.run(ScriptedNode(), { $0.threads = 4 }) { served in
-            try await withThrowingTaskGroup(of: Void.self) { group in
+            let scrapes = try await withThrowingTaskGroup(of: Int.self) { group in
                 for _ in 0..<8 {
                     group.addTask {
                         var last: [String: Double] = [:]
+                        var scrapes = 0
                         for _ in 0..<10 {
                             _ = try served.ask("GET /members")
-                            let scrape = try served.metrics()
-                            // After 2 s, a scrape leaves out the counts of the HTTP threads.
-                            if scrape.value("pingd_http_requests_in_flight") == nil { continue }
-                            let page = scrape.growing
+                            let (page, attempts) = try served.completeMetrics()
+                            let growing = page.growing
                             for (series, value) in last {
-                                #expect(page[series] ?? -1 >= value, "\(series) fell")
+                                #expect(growing[series] ?? -1 >= value, "\(series) fell")
                             }
-                            last = page
+                            last = growing
+                            scrapes += attempts
                         }
+                        return scrapes
                     }
                 }
-                try await group.waitForAll()
+                return try await group.reduce(0, +)
             }
-            let page = try served.metrics()
+            let (page, attempts) = try served.completeMetrics()
             #expect(page.requests[["/members", "GET", "200"]] == 80)
-            #expect(page.requests[["/metrics", "GET", "200"]] == 80)
+            #expect(page.requests[["/metrics", "GET", "200"]] == Double(scrapes + attempts - 1))
             #expect(page.value("pingd_http_requests_in_flight") == 1)
         }
     }
@@ -228,6 +229,15 @@ import Testing
 
 extension ServedNode {
     func metrics() throws -> Exposition { try Exposition(try ask("GET /metrics").body) }
+
+    /// Scrapes until a page has the counts of the HTTP threads, which are left out after 2 s.
+    fileprivate func completeMetrics() throws -> (page: Exposition, attempts: Int) {
+        for attempt in 1...30 {
+            let page = try metrics()
+            if page.value("pingd_http_requests_in_flight") != nil { return (page, attempt) }
+        }
+        throw RawConnection.Failure(what: "no scrape had the counts of the HTTP threads")
+    }
 }
 
 extension Exposition {
