@@ -106,10 +106,17 @@ final class Asked: Sendable {
 }
 
 /// Checks `condition` every millisecond until it holds, for at most 2 minutes.
-func eventually(_ condition: () -> Bool) async throws {
+func eventually(
+    sourceLocation: SourceLocation = #_sourceLocation,
+    _ condition: () -> Bool
+) async throws {
     let deadline = ContinuousClock.now + .seconds(120)
     while !condition() {
-        try #require(ContinuousClock.now < deadline, "it did not happen within 2 minutes")
+        try #require(
+            ContinuousClock.now < deadline,
+            "it did not happen within 2 minutes",
+            sourceLocation: sourceLocation
+        )
         _ = poll(nil, 0, 1)
     }
 }

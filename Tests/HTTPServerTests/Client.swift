@@ -3,6 +3,7 @@
 import Glibc
 import Reactor
 import TLS
+import Testing
 
 /// A blocking client on a plain socket, with which a test sees the exact bytes.
 final class Client {

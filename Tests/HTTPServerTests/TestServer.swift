@@ -112,10 +112,17 @@ extension Stage {
 }
 
 /// Checks `condition` every millisecond until it holds, for at most 30 s.
-func eventually(_ condition: () -> Bool) async throws {
+func eventually(
+    sourceLocation: SourceLocation = #_sourceLocation,
+    _ condition: () -> Bool
+) async throws {
     let deadline = ContinuousClock.now + .seconds(30)
     while !condition() {
-        try #require(ContinuousClock.now < deadline, "it did not happen within 30 s")
+        try #require(
+            ContinuousClock.now < deadline,
+            "it did not happen within 30 s",
+            sourceLocation: sourceLocation
+        )
         _ = poll(nil, 0, 1)
     }
 }
