@@ -208,7 +208,8 @@ let package = Package(
             swiftSettings: strict
         ),
 
-        // Threads that a test may block, labels for its nodes, and which tests run only when asked.
+        // Threads that a test may block or that start its programs, labels for its nodes, and which
+        // tests run only when asked.
         .target(name: "TestThreads", path: "Tests/TestThreads", swiftSettings: strict),
         .testTarget(
             name: "DeterminismTests",
@@ -399,7 +400,11 @@ let package = Package(
             ],
             swiftSettings: strict
         ),
-        .testTarget(name: "TidyTests", dependencies: ["TestThreads"], swiftSettings: strict),
+        .testTarget(
+            name: "TidyTests",
+            dependencies: ["TestThreads", "BuiltPrograms"],
+            swiftSettings: strict
+        ),
         // What README and docs tell people to type.
         .testTarget(
             name: "DocumentationTests",

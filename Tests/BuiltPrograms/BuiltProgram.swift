@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Foundation
+import Synchronization
 import TestThreads
 
 /// A program of this package, as the build left it beside the tests.
@@ -80,8 +81,15 @@ package final class RunningProgram {
 
     package let output: CollectedText
     package let errors: CollectedText
-    private let process = Process()
-    private let exit = CollectedText()
+    /// What the system calls it.
+    package let processIdentifier: Int32
+    private let exit = Exit()
+
+    /// The end of the process, for the thread that waits for it.
+    private final class Exit: Sendable {
+        let status = Mutex<Int32?>(nil)
+        let pending = DispatchGroup()
+    }
 
     /// What `scripts/test` tells the sanitizers, of this process and of those that it starts.
     private static let sanitizerOptions = ProcessInfo.processInfo.environment.filter {
@@ -95,43 +103,61 @@ package final class RunningProgram {
         _ input: Input
     ) throws {
         let (output, errors, stdin) = (Pipe(), Pipe(), Pipe())
-        process.executableURL = URL(filePath: path)
-        process.arguments = arguments
         var added = Self.sanitizerOptions
         added["PINGD_LABEL"] = TestLabel.text
-        process.environment = environment.merging(added) { given, _ in given }
-        process.standardOutput = output
-        process.standardError = errors
-        switch input {
-        case .text: process.standardInput = stdin
-        case .handle(let handle): process.standardInput = handle
+        let source =
+            if case .handle(let handle) = input { handle } else { stdin.fileHandleForReading }
+        let process = try ProgramStarter.shared.start(
+            path,
+            arguments,
+            environment: environment.merging(added) { given, _ in given },
+            streams: (
+                source.fileDescriptor, output.fileHandleForWriting.fileDescriptor,
+                errors.fileHandleForWriting.fileDescriptor
+            ),
+            leadsGroup: true
+        )
+        processIdentifier = process
+        exit.pending.enter()
+        Thread.detachNewThread { [exit] in
+            let status = ProgramStarter.wait(for: process)
+            exit.status.withLock { $0 = status }
+            exit.pending.leave()
         }
-        process.terminationHandler = { [exit] _ in exit.end() }
-        try ProgramStarts.take { [process] in try process.run() }
         self.output = CollectedText(from: output.fileHandleForReading)
         self.errors = CollectedText(from: errors.fileHandleForReading)
-        if case .text(let text) = input {
-            stdin.fileHandleForWriting.write(Data(text.utf8))
+        try stdin.fileHandleForReading.close()
+        try output.fileHandleForWriting.close()
+        try errors.fileHandleForWriting.close()
+        if case .text(let text) = input, !text.isEmpty {
+            Thread.detachNewThread { Self.write(text, closing: stdin.fileHandleForWriting) }
+        } else {
+            try stdin.fileHandleForWriting.close()
         }
-        try stdin.fileHandleForWriting.close()
     }
 
-    deinit {
-        if process.isRunning { kill(process.processIdentifier, SIGKILL) }
+    /// Blocks `SIGPIPE` on this thread, because a program may end without reading its input.
+    private static func write(_ text: String, closing pipe: FileHandle) {
+        var signals = sigset_t()
+        sigaddset(&signals, SIGPIPE)
+        pthread_sigmask(SIG_BLOCK, &signals, nil)
+        try? pipe.write(contentsOf: Data(text.utf8))
+        try? pipe.close()
     }
 
-    /// What the system calls it.
-    package var processIdentifier: Int32 { process.processIdentifier }
+    deinit { send(signal: SIGKILL) }
 
-    package func send(signal: Int32) { kill(process.processIdentifier, signal) }
+    package func send(signal: Int32) {
+        if exit.status.withLock({ $0 == nil }) { kill(processIdentifier, signal) }
+    }
 
+    /// Returns the status as a shell does, 128 + n after signal n.
     package func waitForExit(within seconds: Double = 300) throws -> Int32 {
-        guard exit.waitForEnd(within: seconds) != nil else {
+        _ = exit.pending.wait(timeout: .now() + seconds)
+        guard let status = exit.status.withLock({ $0 }) else {
             throw DidNotEnd(errors: errors.text)
         }
-        process.waitUntilExit()
-        return process.terminationReason == .exit
-            ? process.terminationStatus : 128 + process.terminationStatus
+        return status
     }
 }
 
@@ -140,8 +166,6 @@ package final class CollectedText: @unchecked Sendable {
     private let condition = NSCondition()
     private var bytes = Data()
     private var hasEnded = false
-
-    init() {}
 
     /// Reads on a thread of its own until the other side closes.
     package init(from handle: FileHandle) {
@@ -160,7 +184,7 @@ package final class CollectedText: @unchecked Sendable {
 
     package var text: String { condition.withLock { String(decoding: bytes, as: UTF8.self) } }
 
-    func end() {
+    private func end() {
         condition.withLock {
             hasEnded = true
             condition.broadcast()

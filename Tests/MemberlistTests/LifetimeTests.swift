@@ -61,11 +61,9 @@ import Testing
 
     @Test func `the port is free when a node has ended`() async throws {
         let port = try Cluster.lastingPort()
-        try await ProgramStarts.hold {
-            for _ in 0...20 {
-                let node = try await Cluster.node("node") { $0.bindPort = port }
-                await node.shutdown()
-            }
+        for _ in 0...20 {
+            let node = try await Cluster.node("node") { $0.bindPort = port }
+            await node.shutdown()
         }
     }
 

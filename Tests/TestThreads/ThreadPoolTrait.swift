@@ -39,6 +39,8 @@ package struct ThreadPoolTrait: SuiteTrait, TestTrait, TestScoping {
         performing function: @Sendable () async throws -> Void
     ) async throws {
         Self.raisedLimit
+        // The starter copies the table of descriptors once, which must be before any test's socket.
+        _ = ProgramStarter.shared
         await Self.turns.begin()
         defer { Self.turns.end() }
         // A blocked thread cannot be cancelled, so a test that hangs ends the run, as in Go.

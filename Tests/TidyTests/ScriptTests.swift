@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BuiltPrograms
 import Foundation
 import TestThreads
 import Testing
@@ -33,27 +34,8 @@ import Testing
         #expect(Self.scripts.contains("scripts/packaging/deb"))
     }
 
-    private func run(
-        _ script: String,
-        _ argument: String
-    ) throws -> (status: Int32, output: String, errors: String) {
-        let process = Process()
-        process.executableURL = SourceTree.root.appendingPathComponent(script)
-        process.arguments = [argument]
-        process.standardInput = FileHandle.nullDevice
-        let output = Pipe()
-        let errors = Pipe()
-        process.standardOutput = output
-        process.standardError = errors
-        try process.run()
-        // Either is less than a pipe holds, so one can wait for the other.
-        let said = try output.fileHandleForReading.readToEnd() ?? Data()
-        let complained = try errors.fileHandleForReading.readToEnd() ?? Data()
-        process.waitUntilExit()
-        return (
-            process.terminationStatus,
-            String(decoding: said, as: UTF8.self),
-            String(decoding: complained, as: UTF8.self)
-        )
+    private func run(_ script: String, _ argument: String) throws -> BuiltProgram.Outcome {
+        try BuiltProgram(path: SourceTree.root.appendingPathComponent(script).path)
+            .run([argument], environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BuiltPrograms
+import Glibc
 import TestThreads
 import Testing
 
@@ -27,5 +29,22 @@ import Testing
             }
         }
         #expect(suites > 100, "the rules do not see the suites")
+    }
+
+    /// Any other way lends the sockets of all running tests to the new process.
+    @Test func `tests start programs only through ProgramStarter`() {
+        let starters = SourceTree.tests.filter { file in
+            file.code.contains { $0.contains(" Process(") || $0.contains("posix_spawn") }
+        }
+        #expect(starters.map(\.path) == ["Tests/TestThreads/ProgramStarter.swift"])
+    }
+
+    @Test(.whenAsked) func `a program gets no descriptor of another test`() throws {
+        // Not closed on exec, so the program would keep what it got.
+        let other = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        try #require(other >= 0)
+        defer { close(other) }
+        let listed = try BuiltProgram(path: "/bin/sh").run(["-c", "ls /proc/$$/fd; :"])
+        #expect(listed == .init(status: 0, output: "0\n1\n2\n", errors: ""))
     }
 }

@@ -30,15 +30,8 @@ import Testing
     }
 
     private func ask(_ arguments: [String]) throws -> String {
-        let curl = Process()
-        let output = Pipe()
-        curl.executableURL = URL(fileURLWithPath: "/usr/bin/curl")
-        curl.arguments = ["--silent", "--max-time", "20"] + arguments
-        curl.standardOutput = output
-        try curl.run()
-        let data = output.fileHandleForReading.readDataToEndOfFile()
-        curl.waitUntilExit()
-        return String(decoding: data, as: UTF8.self)
+        try BuiltProgram(path: "/usr/bin/curl").run(["--silent", "--max-time", "20"] + arguments)
+            .output
     }
 
     @Test func `a leave is answered, and the process ends with 0`() throws {

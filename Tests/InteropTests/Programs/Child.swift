@@ -3,7 +3,6 @@
 import Dispatch
 import Foundation
 import Glibc
-import Synchronization
 import TestThreads
 
 /// A program started by a test: its output line by line, its input, its end.
@@ -24,8 +23,6 @@ final class Child: Sendable {
     let ending = Journal<Int32>()
     private let input: Int32
     private let writing = DispatchQueue(label: "child's input")
-    /// Posix spawning is one at a time, so that no child inherits another's descriptors.
-    private static let spawning = Mutex(())
 
     /// `separator` ends what is a line of standard output.
     init(
@@ -34,9 +31,7 @@ final class Child: Sendable {
         name: String? = nil,
         separator: UInt8 = 0x0A
     ) throws {
-        let pipes = try Self.spawning.withLock { _ in
-            try ChildPipes.spawn(path, arguments)
-        }
+        let pipes = try ChildPipes.spawn(path, arguments)
         pid = pipes.pid
         input = pipes.input
         self.name = name ?? String(path.split(separator: "/").last ?? "")
@@ -44,12 +39,7 @@ final class Child: Sendable {
         Self.follow(pipes.errors, into: errors, 0x0A)
         let ending = ending
         let pid = pid
-        Thread.detachNewThread {
-            var status: Int32 = 0
-            uninterrupted { waitpid(pid, &status, 0) }
-            let signal = status & 0x7F
-            ending.append(signal == 0 ? (status >> 8) & 0xFF : 128 + signal)
-        }
+        Thread.detachNewThread { ending.append(ProgramStarter.wait(for: pid)) }
     }
 
     deinit { close(input) }
@@ -115,7 +105,7 @@ struct ChildPipes {
     let output: Int32
     let errors: Int32
 
-    /// Starts `path` (looked up in PATH when it holds no slash) with default signal handling.
+    /// Starts `path` (looked up in PATH when it holds no slash).
     static func spawn(_ path: String, _ arguments: [String]) throws -> ChildPipes {
         var inputs: [Int32] = [-1, -1]
         var outputs: [Int32] = [-1, -1]
@@ -126,39 +116,20 @@ struct ChildPipes {
         else { throw Child.StartError(description: "no descriptors for \(path)") }
         let ours = [inputs[0], outputs[0], errorEnds[0]]
         let theirs = [inputs[1], outputs[1], errorEnds[1]]
-        for descriptor in ours + theirs { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
         defer { for descriptor in theirs { close(descriptor) } }
-
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        for (number, descriptor) in theirs.enumerated() {
-            posix_spawn_file_actions_adddup2(&actions, descriptor, Int32(number))
-        }
-        var attributes = plainSignals()
-        defer { posix_spawnattr_destroy(&attributes) }
-
-        var words: [UnsafeMutablePointer<CChar>?] = ([path] + arguments).map { strdup($0) }
-        words.append(nil)
-        defer { for word in words { free(word) } }
-        var pid: pid_t = 0
-        let failure = posix_spawnp(&pid, path, &actions, &attributes, words, environ)
-        guard failure == 0 else {
+        do {
+            let pid = try ProgramStarter.shared.start(
+                path,
+                arguments,
+                environment: ProcessInfo.processInfo.environment,
+                streams: (theirs[0], theirs[1], theirs[2]),
+                leadsGroup: false
+            )
+            return ChildPipes(pid: pid, input: ours[0], output: ours[1], errors: ours[2])
+        } catch {
             for descriptor in ours { close(descriptor) }
-            throw Child.StartError(description: "\(path): \(String(cString: strerror(failure)))")
+            throw error
         }
-        return ChildPipes(pid: pid, input: ours[0], output: ours[1], errors: ours[2])
-    }
-
-    /// No signal blocked: the threads that run tests block most, and a child would inherit that.
-    private static func plainSignals() -> posix_spawnattr_t {
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        var none = sigset_t()
-        sigemptyset(&none)
-        posix_spawnattr_setsigmask(&attributes, &none)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
-        return attributes
     }
 }
 
