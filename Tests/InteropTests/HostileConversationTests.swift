@@ -34,6 +34,17 @@ extension RealPrograms {
                 #expect(after.grown(prefix: "dropped-stream-", since: before) >= 10)
                 try await nodes.expectWork()
                 nodes.expectNeverLost()
+                // In a burst, which may delay probes, no bomb hides behind another.
+                try await Attacker.attack(nodes.victim, net: 73) { attacker in
+                    for bomb in Self.packetBombs() {
+                        for _ in 0..<3 { try attacker.packet(bomb) }
+                    }
+                    try attacker.drain()
+                }
+                let last = try await nodes.victim.counters()
+                for reason in ["nested-too-deep", "too-many-parts", "decompression"] {
+                    #expect(last.grown(prefix: "dropped-packet-\(reason)", since: after) >= 3)
+                }
                 let now = try #require(ProcessFigures(of: nodes.victim.child))
                 #expect(now.residentKiB - warm.residentKiB < 96 * 1_024)
             }
