@@ -22,6 +22,7 @@ struct CallingNode {
             print("Usage: calling-node NAME PORT [ADDRESS-TO-JOIN]...")
             exit(64)
         }
+        let interrupts = await catchInterrupts()
         var settings = NodeSettings(name: arguments[1])
         settings.bindAddress = "127.0.0.1"
         settings.bindPort = port
@@ -38,7 +39,7 @@ struct CallingNode {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await callNewMembers(events, node) }
             group.addTask { try await printMessages(messages) }
-            await interrupt()
+            for await _ in interrupts { break }
             try await node.leave()
             await node.shutdown()
             try await group.waitForAll()
@@ -110,14 +111,18 @@ struct CallingNode {
         }
     }
 
-    /// Returns on Ctrl-C.
-    static func interrupt() async {
+    /// Returns a sequence with an element for each Ctrl-C from now on.
+    static func catchInterrupts() async -> AsyncStream<Void> {
         signal(SIGINT, SIG_IGN)
         let source = DispatchSource.makeSignalSource(signal: SIGINT, queue: .global())
         let (interrupts, continuation) = AsyncStream<Void>.makeStream()
-        source.setEventHandler { continuation.yield() }
-        source.activate()
-        for await _ in interrupts { break }
-        source.cancel()
+        // The handler keeps its source for as long as the program runs.
+        source.setEventHandler { withExtendedLifetime(source) { _ = continuation.yield() } }
+        // Dispatch registers the source on another thread, and a signal before that is lost.
+        await withCheckedContinuation { registration in
+            source.setRegistrationHandler { registration.resume() }
+            source.activate()
+        }
+        return interrupts
     }
 }
