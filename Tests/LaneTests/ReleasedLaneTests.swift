@@ -84,8 +84,6 @@ private final class ReleasedTalk {
 
     private static let file = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: "Released/lanes.json")
-    private static let isRecording =
-        ProcessInfo.processInfo.environment["PINGD_RECORD_RELEASE"] == "1"
 
     let a = LaneNode("a", to: "b", seed: 1)
     let b = LaneNode("b", to: "a", seed: 2)
@@ -95,6 +93,8 @@ private final class ReleasedTalk {
     private let kind: String
     private let keys: [[UInt8]]
     private let released: [Said]
+    /// Only a new conversation is recorded: a later release must not replace an earlier one's.
+    private let isRecording: Bool
     private var said: [Said] = []
     private var dialler: Endpoint?
     private var listener: Endpoint?
@@ -102,7 +102,9 @@ private final class ReleasedTalk {
     init(sealed: Bool) throws {
         kind = sealed ? "sealed" : "plain"
         keys = sealed ? [LanePair.key] : []
-        released = Self.isRecording ? [] : try Self.conversations()[kind] ?? []
+        released = try Self.conversations()[kind] ?? []
+        isRecording =
+            released.isEmpty && ProcessInfo.processInfo.environment["PINGD_RECORD_RELEASE"] == "1"
     }
 
     private static func conversations() throws -> [String: [Said]] {
@@ -134,7 +136,7 @@ private final class ReleasedTalk {
         let own = Said(from: sender === dialler ? "a" : "b", hex: sender.wire.hex)
         sender.wire = []
         said.append(own)
-        guard !Self.isRecording else {
+        guard !isRecording else {
             hear(receiver.receive(Hex(own.hex).bytes, at: now), at: receiver)
             return true
         }
@@ -180,8 +182,8 @@ private final class ReleasedTalk {
 
     /// Nothing of the released conversation is left out.
     func end() throws {
-        if Self.isRecording {
-            var all = (try? Self.conversations()) ?? [:]
+        if isRecording {
+            var all = try Self.conversations()
             all[kind] = said
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
