@@ -4,14 +4,15 @@ import Foundation
 import TestThreads
 import Testing
 
-/// A client that was written for the released `openapi.yaml` finds everything in today's.
+/// A client that was written for a released `openapi.yaml` finds everything in today's.
 ///
-/// `scripts/check-api` asks a running node whether it behaves as the released description says.
+/// `scripts/check-api` asks a running node whether it behaves as the description of 0.1.0 says.
 @Suite(.threadPool) struct DescriptionTests {
-    @Test func `every path, parameter, status, property and value that was released is described`()
-        throws
-    {
-        let released = APIPromises(try YAMLTree.read(Released.data("openapi.yaml"))).lines
+    @Test(arguments: ["openapi.yaml", "openapi-0.2.0.yaml"])
+    func `every path, parameter, status, property and value that was released is described`(
+        record: String
+    ) throws {
+        let released = APIPromises(try YAMLTree.read(Released.data(record))).lines
         let file = Released.root.appending(path: "openapi.yaml")
         let present = APIPromises(try YAMLTree.read(Data(contentsOf: file))).lines
         #expect(released.count > 1_000)
@@ -27,7 +28,7 @@ import Testing
 /// be one. Bounds and patterns do not count either, since they may widen.
 struct APIPromises {
     /// The schemas of what events tell, which no operation refers to.
-    private static let eventData = ["MemberEvent", "Message", "Receipt", "Gap"]
+    private static let eventData = ["MemberEvent", "Message", "Receipt", "Gap", "UserEvent"]
 
     private(set) var lines: Set<String> = []
     private let components: [String: Any]

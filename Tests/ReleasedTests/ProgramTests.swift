@@ -121,6 +121,11 @@ import Testing
             )
             #expect(isMade, "\(path)")
         }
+        let made = try BuiltProgram(path: "/bin/sh")
+            .run([
+                "-c", #"cd "$1" && "$0" tls init n"#, BuiltProgram("pingctl").path, folder.path(),
+            ])
+        #expect(made.status == 0, "\(made.errors)")
         return folder
     }
 
@@ -131,10 +136,14 @@ import Testing
         let (nobody, silent) = (try UnansweredPort(), try UnansweredPort(listens: true))
         let node = try LocalNode("one")
         let peer = try LocalNode("two", ["--http-token-file", tokens])
+        let calm = try LocalNode("calm", ["--key", "AAECAwQFBgcICQoLDA0ODw=="])
+        let journal = try ReleasedJournal("journal-v3", member: nobody.address)
+        let ailing = try LocalNode("one", ["--data-dir", journal.path])
         let programs = URL(filePath: try BuiltProgram("pingd").path).deletingLastPathComponent()
         let environment = [
             "PATH": "\(programs.path()):/usr/bin:/bin", "NODE": node.url, "GUARDED": peer.url,
             "PEER": peer.address, "NOBODY": nobody.address, "SILENT": silent.address,
+            "CALM": calm.url, "AILING": ailing.url, "FOLDER": folder.path(),
         ]
         for line in try Released.lines("exit-codes.txt") {
             let words = line.split(separator: " ", maxSplits: 1)
@@ -142,7 +151,6 @@ import Testing
                 .run(["-c", String(words[1])], environment: environment)
             #expect("\(outcome.status)" == words[0], "\(words[1])\n\(outcome.errors)")
         }
-        try node.stop()
-        try peer.stop()
+        for running in [node, peer, calm, ailing] { try running.stop() }
     }
 }

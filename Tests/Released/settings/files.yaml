@@ -145,3 +145,22 @@ log-level: warn
 log-level: error
 ---
 log-level: critical
+---
+discover: office
+keep-dead: 168h
+keep-left: 30m
+reconnect-timeout: 0s
+http-origin: [https://console.example.com, "http://localhost:3000"]
+http-tls-cert: FOLDER/tls/n.pem
+http-tls-key: FOLDER/tls/n.pem
+http-tls-client-ca: FOLDER/tls/ca.pem
+upstream: https://127.0.0.1:8443
+upstream-ca: FOLDER/tls/ca.pem
+proxy-keep-host: true
+proxy-listen: 127.0.0.1:0
+---
+label: NULL
+http-allow: read,send
+http-origin: https://console.example.com
+proxy-keep-host: no
+proxy-listen: apps.example

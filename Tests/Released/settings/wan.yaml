@@ -10,6 +10,7 @@ delegate-protocol-version: 0
 delivery-attempts: 5
 disable-tcp-pings-for-node:
 disable-tcp-pings: false
+discover:
 gossip-interval: 500ms
 gossip-nodes: 4
 gossip-to-the-dead-time: 1m
@@ -27,7 +28,11 @@ http-max-fields: 100
 http-max-header-bytes: 16384
 http-max-pipelined: 128
 http-max-request-line: 8192
+http-origin:
 http-threads: 1
+http-tls-cert:
+http-tls-client-ca:
+http-tls-key:
 http-token-file:
 http-write-timeout: 30s
 http: 127.0.0.1:8946
@@ -36,6 +41,8 @@ inbox-messages: 10000
 indirect-checks: 3
 join-once: false
 join:
+keep-dead: 72h
+keep-left: 24h
 key:
 keyring:
 label:
@@ -53,11 +60,14 @@ probe-interval: 5s
 probe-timeout: 3s
 profile: wan
 protocol-version: 2
+proxy-keep-host: false
+proxy-listen:
 proxy-methods:
 proxy-path:
 proxy-timeout: 1m
 push-pull-interval: 1m
 receive-buffer-bytes: 2097152
+reconnect-timeout: 24h
 require-node-names: false
 retransmit-mult: 4
 send-buffer-bytes:
@@ -67,4 +77,5 @@ suspicion-max-timeout-mult: 6
 suspicion-mult: 6
 tcp-timeout: 30s
 udp-buffer-size: 1400
+upstream-ca:
 upstream:
