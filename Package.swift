@@ -395,8 +395,8 @@ let package = Package(
         .testTarget(
             name: "ReleasedTests",
             dependencies: [
-                "TestThreads", "CSQLite", "CYAML", "Memberlist", "pingd", "pingctl",
-                "BuiltPrograms",
+                "TestThreads", "CSQLite", "CYAML", "Memberlist", "HTTP1", "HTTPServer", "Reactor",
+                "pingd", "pingctl", "BuiltPrograms", logging,
             ],
             swiftSettings: strict
         ),

@@ -10,7 +10,7 @@ enum Released {
     static let folder = root.appending(path: "Tests/Released")
 
     /// Whether what is new becomes a promise: with each release, and at no other time.
-    private static let isRecording =
+    static let isRecording =
         ProcessInfo.processInfo.environment["PINGD_RECORD_RELEASE"] == "1"
 
     static func data(_ path: String) throws -> Data {
@@ -59,6 +59,11 @@ enum Released {
 /// Compares two trees of JSON values the way a client would: members may be added, what was there
 /// stays.
 struct JSONDifference {
+    /// Names of members whose value may be another of the same type, such as times and sentences.
+    var varying: Set<String> = []
+    /// Names of arrays that may have more elements, in any order.
+    var growing: Set<String> = []
+
     /// One sentence for each value of `released` that `present` lacks or has changed.
     func losses(from released: Data, to present: Data) throws -> [String] {
         losses(
@@ -73,6 +78,15 @@ struct JSONDifference {
             return released.sorted { $0.key < $1.key }.flatMap { name, value -> [String] in
                 let path = "\(path).\(name)"
                 guard let other = present[name] else { return ["\(path) is missing"] }
+                if varying.contains(name) {
+                    let isSameType = Self.type(of: value) == Self.type(of: other)
+                    return isSameType ? [] : ["\(path) is \(other), not like \(value)"]
+                }
+                if growing.contains(name), let then = value as? [Any], let now = other as? [Any] {
+                    return then.filter { element in
+                        !now.contains { losses(from: element, to: $0, at: path).isEmpty }
+                    }.map { "\(path) lacks \($0)" }
+                }
                 return losses(from: value, to: other, at: path)
             }
         }
@@ -88,5 +102,15 @@ struct JSONDifference {
             return ["\(path) is \(present) instead of \(released)"]
         }
         return []
+    }
+
+    private static func type(of value: Any) -> String {
+        switch value {
+        case is String: "string"
+        case is [Any]: "array"
+        case is [String: Any]: "object"
+        case is NSNull: "null"
+        default: "number"
+        }
     }
 }

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import BuiltPrograms
+import Foundation
+import HTTP1
+import HTTPServer
+import Logging
+import Memberlist
+import Reactor
+import TestThreads
+import Testing
+
+/// Today's nodes and released ones understand each other's calls of the methods `pingd.*`
+/// (docs/lane-protocol.md §8).
+///
+/// `MixedCluster` compares the bytes. The tests cause the calls, and look at what each node has
+/// made of the recorded bytes.
+@Suite(.threadPool) struct MethodTests {
+    /// Fails unless the response has this status, and at least what `json` has.
+    private static func expect(
+        _ answer: LocalRequest.Answer,
+        _ status: Int = 200,
+        has json: String,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) throws {
+        let text: Comment = "\(String(decoding: answer.body, as: UTF8.self))"
+        let losses = try JSONDifference(growing: ["findings", "messages"])
+            .losses(from: Data(json.utf8), to: answer.body)
+        #expect(answer.status == status, text, sourceLocation: sourceLocation)
+        #expect(losses == [], text, sourceLocation: sourceLocation)
+    }
+
+    @Test func `durable messages pass between today's node and a released one`() async throws {
+        try await MixedCluster.run("deliver", of: "pingd.deliver") { cluster in
+            // A batch of an earlier outbox, whose identity the replies then have.
+            let batch: [UInt8] = Array(1...8) + [0, 0, 0, 0, 0, 0, 0, 1] + [0, 0, 0, 0]
+            _ = try await cluster.peer
+                .call("pingd.deliver", of: "one", body: batch, timeout: .seconds(60))
+            for text in ["first", "second"] {
+                let order = #""durable":true,"wait":"delivered","timeout":"60s""#
+                try Self.expect(
+                    cluster.caller
+                        .ask("POST /send", body: #"{"to":"released","text":"\#(text)",\#(order)}"#),
+                    has: #"{"results":[{"status":"delivered"}]}"#
+                )
+                try Self.expect(
+                    cluster.callee.ask("GET /messages?limit=1000"),
+                    has: #"{"messages":[{"from":"released","text":"\#(text)"}]}"#
+                )
+            }
+        }
+    }
+
+    @Test func `events pass between today's node and a released one`() async throws {
+        try await MixedCluster.run("event", of: "pingd.event") { cluster in
+            let reader = try BuiltProgram("pingctl").start([
+                "events", "--url", cluster.callee.url, "--types", "user-event", "--after", "0",
+                "--output", "ndjson",
+            ])
+            for (target, text) in [("deploy", "v1.2"), ("load?coalesce=true", "high")] {
+                #expect(try cluster.caller.ask("POST /events/\(target)", body: text).status == 202)
+                try #require(reader.output.wait(for: #""text":"\#(text)""#) != nil)
+            }
+            for part in [#""name":"deploy""#, #""name":"load""#, #""coalesce":true"#] {
+                #expect(reader.output.text.contains(part))
+            }
+        }
+    }
+
+    @Test func `queries pass between today's node and a released one`() async throws {
+        try await MixedCluster.run("query", of: "pingd.query") { cluster in
+            // After this poll the query waits for the program, however late that starts.
+            #expect(try cluster.callee.ask("GET /queries/next?names=upper").status == 204)
+            let program = try BuiltProgram("pingctl").start(
+                ["query", "serve", "upper", "--url", cluster.callee.url, "--", "tr", "a-z", "A-Z"],
+                environment: ["PATH": "/usr/bin:/bin"]
+            )
+            try Self.expect(
+                cluster.caller.ask("POST /queries/upper?to=released&timeout=60s", body: "quiet"),
+                has: #"{"answers":[{"from":"released","text":"QUIET"}],"silent":[]}"#
+            )
+            try Self.expect(
+                cluster.caller.ask("POST /queries/other?to=released&timeout=60s"),
+                has: #"{"answers":[],"failed":[],"silent":["released"]}"#
+            )
+            withExtendedLifetime(program) {}
+        }
+    }
+
+    @Test func `today's node and a released one forget a member for each other`() async throws {
+        try await MixedCluster.run("forget", of: "pingd.forget") { cluster in
+            func forget(_ name: String) throws -> LocalRequest.Answer {
+                try cluster.caller.ask("POST /members/\(name)/forget?timeout=60s")
+            }
+            try Self.expect(forget("two"), has: #"{"forgotten":["released"],"silent":[]}"#)
+            #expect(try cluster.callee.ask("GET /members/two").status == 404)
+            try Self.expect(forget("two"), 404, has: #"{"code":"unknown-member"}"#)
+            try Self.expect(forget("one"), 409, has: #"{"code":"member-alive"}"#)
+        }
+    }
+
+    @Test func `today's node and a released one change each other's keys`() async throws {
+        let (first, second) = ("be45cb2605bf36be", "fc2e2c73072bfa2b")
+        let ring = #"{"id":"\#(first)","primary":true}"#
+        let longer = #"\#(ring),{"id":"\#(second)","primary":false}"#
+        try await MixedCluster.run("keys", of: "pingd.keys") { cluster in
+            func expect(_ line: String, _ body: String = "", leaves keys: String) throws {
+                try Self.expect(
+                    cluster.caller.ask("\(line)scope=cluster&timeout=60s", body: body),
+                    has: #"{"complete":true,"members":[{},{"name":"released","keys":[\#(keys)]}]}"#
+                )
+                try Self.expect(cluster.callee.ask("GET /keys"), has: #"{"keys":[\#(keys)]}"#)
+            }
+            let install = #"{"action":"install","key":"EBESExQVFhcYGRobHB0eHw=="}"#
+            try expect("POST /keys?", install, leaves: longer)
+            try expect("POST /keys?", #"{"action":"use","id":"\#(first)"}"#, leaves: longer)
+            try expect("DELETE /keys?id=\(second)&", leaves: ring)
+            // No node removes its primary key.
+            try Self.expect(
+                cluster.caller.ask("DELETE /keys?id=\(first)&force=true&scope=cluster&timeout=60s"),
+                has: #"{"members":[{},{"name":"released","status":"failed"}]}"#
+            )
+        }
+    }
+
+    @Test func `today's node and a released one read each other's API`() async throws {
+        try await MixedCluster.run("read", of: "pingd.read") { cluster in
+            try Self.expect(
+                cluster.caller.ask("GET /nodes/released/history?member=tw%6F&limit=1"),
+                has: #"{"entries":[{"member":"two","type":"member-dead"}]}"#
+            )
+            try Self.expect(
+                cluster.caller.ask("GET /nodes/released/members/three"),
+                404,
+                has: #"{"code":"unknown-member"}"#
+            )
+            let metrics = try cluster.caller.ask("GET /nodes/released/metrics")
+            #expect(metrics.status == 200 && metrics.body.starts(with: "# HELP ".utf8))
+        }
+    }
+
+    @Test func `today's node and a released one tell each other their views`() async throws {
+        try await MixedCluster.run("view", of: "pingd.view") { cluster in
+            let doctor = try cluster.caller.ask("GET /doctor?timeout=60s")
+            try Self.expect(
+                doctor,
+                has: """
+                    {"answered":2,"silent":[],"findings":[{"member":"two"},
+                    {"code":"dead-letters","member":"released","severity":"warning"}]}
+                    """
+            )
+            // Only the released node knows why `two` is dead.
+            #expect(String(decoding: doctor.body, as: UTF8.self).contains("no program listens"))
+        }
+    }
+
+    @Test func `today's node and a released one relay requests for each other`() async throws {
+        var router = Router()
+        router.on(.post, "/app/echo", for: .open) { request, _ in
+            let seen = "\(request.rawQuery ?? "") \(request.fields["X-Note"] ?? "") "
+            return .now(Response(fields: ["ETag": "\"1\""], body: seen.utf8 + request.body))
+        }
+        let application = try Server.start(
+            ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
+            router: router,
+            logger: Logger(label: "application") { _ in SwiftLogNoOpLogHandler() }
+        )
+        defer { application.beginShutdown(grace: .zero) }
+        let arguments = [
+            "--upstream", "http://\(application.boundAddress)", "--proxy-path", "/app",
+        ]
+        try await MixedCluster.run("proxy", of: "pingd.proxy", callee: arguments) { cluster in
+            let fields = ["X-Request-Id: r1", "X-Note: note"]
+            let answer = try cluster.caller
+                .ask("POST /proxy/released/app/echo?a=1", fields: fields, body: "hello")
+            #expect(answer.status == 200)
+            #expect(String(decoding: answer.body, as: UTF8.self) == "a=1 note hello")
+            try Self.expect(
+                cluster.caller.ask("GET /proxy/released/other", fields: fields),
+                403,
+                has: #"{"code":"proxy-not-allowed"}"#
+            )
+        }
+    }
+
+    /// Covers the frames that a whole request and its response do not have.
+    ///
+    /// `RelayTests` show that what is written is read again.
+    @Test func `the frames of the proxy have the bytes that were released`() throws {
+        let plain = RelayedRequest(.get, "/", fields: [:], length: .none)
+        var (waiting, upgrade) = (plain, plain)
+        (waiting.length, waiting.expectsContinue) = (.known(258), true)
+        (upgrade.length, upgrade.isUpgrade) = (.chunked, true)
+        let switched = RelayedResponse(HTTPStatus(101), fields: ["Upgrade": "websocket"])
+        let refusals: [String: RelayRefusal.Code] = [
+            "no-upstream": .noUpstream, "not-allowed": .notAllowed, "unreachable": .unreachable,
+            "timeout": .timeout, "broken-answer": .broken, "overloaded": .overloaded,
+            "invalid-request": .invalidRequest,
+        ]
+        let frames: [String: [UInt8]?] = [
+            "request": RelayWriter.request(plain),
+            "request that waits": RelayWriter.request(waiting),
+            "request for an upgrade": RelayWriter.request(upgrade),
+            "response to an upgrade": RelayWriter.response(switched),
+            "go on": RelayWriter.proceed,
+            "end with trailers": RelayWriter.end(["X-Sum": "5"]),
+        ]
+        try Released.expectKept(
+            "methods/proxy-frames.txt",
+            in: frames.map { "\($0): \(($1 ?? []).escaped)" }
+                + refusals.map { "refusal \($0): \(RelayWriter.refusal(.init($1, "No.")).escaped)" }
+        )
+    }
+}
