@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.1.0
+  version: 0.3.0-dev
   summary: An HTTP API to a gossip cluster, served by one of its members.
   description: |
     `pingd` is a full member of a cluster that uses HashiCorp's memberlist protocol. This API shows
@@ -2158,7 +2158,7 @@ paths:
               schema: { $ref: '#/components/schemas/Self' }
               example:
                 name: node1
-                version: 0.1.0
+                version: 0.3.0
                 address: 127.0.0.1:7946
                 bind: 127.0.0.1:7946
                 http: 127.0.0.1:8946
@@ -2201,7 +2201,7 @@ paths:
                 at: '2026-11-22T10:05:00.000Z'
                 node:
                   name: web1
-                  version: 0.1.0
+                  version: 0.3.0
                   address: 10.0.0.1:7946
                   uptimeSeconds: 86400.5
                   healthScore: 0

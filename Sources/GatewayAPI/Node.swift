@@ -255,5 +255,5 @@ package struct MetaBody: Decodable, Equatable, Sendable {
 
 /// The version that `pingd` and `pingctl` of one build say of themselves.
 package enum ProgramVersion {
-    package static let text = "0.1.0"
+    package static let text = "0.3.0-dev"
 }

@@ -3,6 +3,7 @@
 import ArgumentParser
 import BuiltPrograms
 import Foundation
+import GatewayAPI
 import TestThreads
 import Testing
 
@@ -117,7 +118,7 @@ import Testing
 
     @Test func `the version is the whole answer`() throws {
         let outcome = try BuiltProgram("pingctl").run(["--version"])
-        #expect(outcome == .init(status: 0, output: "0.1.0\n", errors: ""))
+        #expect(outcome == .init(status: 0, output: ProgramVersion.text + "\n", errors: ""))
     }
 
     @Test func `without a subcommand the help is shown`() throws {

@@ -2,6 +2,7 @@
 
 import BuiltPrograms
 import Foundation
+import GatewayAPI
 import TestThreads
 import Testing
 
@@ -37,7 +38,7 @@ import Testing
 
     @Test func `the version is the whole answer`() throws {
         let outcome = try BuiltProgram("pingd").run(["--version"])
-        #expect(outcome == .init(status: 0, output: "0.1.0\n", errors: ""))
+        #expect(outcome == .init(status: 0, output: ProgramVersion.text + "\n", errors: ""))
     }
 
     @Test(

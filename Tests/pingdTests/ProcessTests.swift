@@ -2,6 +2,7 @@
 
 import BuiltPrograms
 import Foundation
+import GatewayAPI
 import Glibc
 import TestThreads
 import Testing
@@ -126,7 +127,7 @@ import Testing
             ["--mount", "sh", "-c", script, path],
             environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
         )
-        #expect(outcome.output == "0.1.0\n")
+        #expect(outcome.output == ProgramVersion.text + "\n")
         // A sanitizer reads there that it is not to look for leaks, and to look takes /proc, too.
         #expect(outcome.status == 0 || outcome.errors.contains("LeakSanitizer has encountered"))
     }
