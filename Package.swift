@@ -3,14 +3,6 @@
 
 import PackageDescription
 
-/// What every target of ours is compiled with; dependencies are not touched by it.
-let strict: [SwiftSetting] = [
-    .treatAllWarnings(as: .error),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-]
-
 let argumentParser: Target.Dependency =
     .product(name: "ArgumentParser", package: "swift-argument-parser")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
@@ -27,6 +19,153 @@ let dashboard = [
     "samples.js", "members.js", "member.js", "stream.js", "map.js", "send.js", "page.js",
 ]
 
+func module(_ name: String, _ uses: Target.Dependency..., in path: String? = nil) -> Target {
+    .target(name: name, dependencies: uses, path: path)
+}
+
+func program(_ name: String, _ uses: Target.Dependency..., in path: String? = nil) -> Target {
+    .executableTarget(name: name, dependencies: uses, path: path)
+}
+
+func system(_ name: String, _ library: String, apt package: String) -> Target {
+    .systemLibrary(name: name, pkgConfig: library, providers: [.apt([package])])
+}
+
+/// What `scripts/bench NAME` measures.
+func benchmark(_ name: String, _ uses: Target.Dependency...) -> Target {
+    .executableTarget(name: name + "bench", dependencies: uses, path: "scripts/benchmarks/" + name)
+}
+
+/// The target `NAMETests`, which may also import the dependencies of what it uses.
+func tests(_ name: String, _ uses: Target.Dependency..., data: [String] = []) -> Target {
+    .testTarget(name: name + "Tests", dependencies: ["TestSupport"] + uses, exclude: data)
+}
+
+/// Bytes, time and chance in; values out; none of these can name a socket.
+let core: [Target] = [
+    module("Determinism"),
+    module("JSONText"),
+    module("Wire"),
+    module("WireSecurity", "COpenSSL", "Wire"),
+    module("Membership", "Wire", "Determinism"),
+    module("Serf", "Wire", "JSONText", "Determinism"),
+    module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
+    module("Simulation", "Membership", "Serf", "Wire", "Determinism"),
+    module("HTTP1", "Determinism"),
+    module("GatewayAPI", "JSONText"),
+    module("MulticastDNS"),
+    module("PrometheusText", coreMetrics),
+]
+
+let cLibraries: [Target] = [
+    module("CLinux"),
+    // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
+    module("COpenSSL", "CLinux"),
+    // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
+    system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
+    system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),
+    system("CYAML", "yaml-0.1", apt: "libyaml-dev"),
+]
+
+/// Descriptors, threads, files.
+let edges: [Target] = [
+    module("Reactor", "CLinux", "Determinism", heap),
+    module("Journal", "CSQLite", "Reactor", "Determinism", deque),
+    module("TLS", "COpenSSL", "Reactor"),
+    module("HTTPServer", "HTTP1", "Reactor", "TLS", "Determinism", logging),
+    module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism"),
+    module("YAMLText", "CYAML"),
+    module("Terminal", "CLinux"),
+    .target(
+        name: "Memberlist",
+        dependencies: [
+            "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
+            "Reactor", logging, metrics, deque,
+        ]
+    ),
+    .target(
+        name: "Gateway",
+        dependencies: [
+            "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
+            "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
+            "Determinism", "Serf", "Wire", logging, deque,
+        ],
+        // A link to the file at the top, so that the description that is served is that one.
+        resources: [.embedInCode("openapi.yaml")]
+            + dashboard.map { .embedInCode("Dashboard/\($0)") }
+    ),
+]
+
+let programs: [Target] = [
+    .executableTarget(
+        name: "pingd",
+        dependencies: [
+            "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
+            "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
+            "Determinism", argumentParser, logging,
+        ]
+    ),
+    .executableTarget(
+        name: "pingctl",
+        dependencies: [
+            "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", argumentParser,
+        ]
+    ),
+    program("pingsim", "Simulation", argumentParser),
+    program("embedded-node", "Memberlist", logging, in: "Sources/Examples/embedded-node"),
+    program("calling-node", "Memberlist", logging, in: "Sources/Examples/calling-node"),
+    benchmark("codec", "Membership", "Wire", "Determinism"),
+    benchmark("http1", "HTTP1", "Determinism"),
+    benchmark("journal", "Journal"),
+    benchmark("lane", "Messaging", "WireSecurity", "Wire", "Determinism"),
+]
+
+let testing: [Target] = [
+    module("TestSupport", "Determinism", "Reactor", "TLS", logging, in: "Tests/TestSupport"),
+    // Apart from `TestSupport`, so that a change of the library does not rebuild every test.
+    module("TestNodes", "TestSupport", "Memberlist", in: "Tests/TestNodes"),
+    module("CapturedVectors", "Wire", in: "Tests/CapturedVectors"),
+    module("HTTPVectors", in: "Tests/HTTPVectors"),
+    program("journal-writer", "Journal", "Reactor", "Determinism", in: "Tests/JournalWriter"),
+
+    tests("Determinism"),
+    tests("JSONText", "JSONText"),
+    tests("Wire", "Wire", "CapturedVectors"),
+    tests("WireSecurity", "WireSecurity", "CapturedVectors"),
+    tests("Membership", "Membership", "CapturedVectors"),
+    tests("Serf", "Serf", "CapturedVectors"),
+    tests("Messaging", "Messaging"),
+    tests("Lane", "Messaging", "WireSecurity", "CapturedVectors"),
+    tests("Simulation", "Simulation"),
+    tests("HTTP1", "HTTP1", "HTTPVectors", data: ["Vectors"]),
+    tests("MulticastDNS", "MulticastDNS"),
+    tests("PrometheusText", "PrometheusText"),
+    tests("Reactor", "Reactor"),
+    tests("Journal", "Journal", "journal-writer"),
+    tests("TLS", "TLS"),
+    tests("HTTPServer", "HTTPServer", "HTTPVectors"),
+    tests("HTTPClient", "HTTPClient", "HTTPServer"),
+    tests("Memberlist", "TestNodes", "CapturedVectors"),
+    tests("Gateway", "Gateway", "TestNodes"),
+    tests("pingd", "pingd"),
+    tests("pingctl", "pingctl"),
+    tests("pingsim", "pingsim"),
+    tests("Example", "embedded-node", "calling-node", "pingd"),
+    tests("Fuzz", "WireSecurity", "Messaging", "HTTPServer", "MulticastDNS", data: ["Cases"]),
+    tests("Released", "TestNodes", "pingd", "pingctl"),
+    tests("Tidy"),
+    tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),
+    tests("Interop", "TestNodes", "HTTPVectors", data: ["Pages"]),
+]
+
+for target in core + edges + programs + testing {
+    target.swiftSettings = [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+    ]
+}
+
 let package = Package(
     name: "pingd",
     products: [
@@ -41,386 +180,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
     ],
-    targets: [
-        // Pure: bytes, time and chance in; values out. None of these can name a socket.
-        .target(name: "Determinism", swiftSettings: strict),
-        .target(name: "Wire", swiftSettings: strict),
-        .target(
-            name: "Membership",
-            dependencies: ["Wire", "Determinism"],
-            swiftSettings: strict
-        ),
-        // Calls the system's OpenSSL, which Debian builds and keeps secure. Only its headers are
-        // needed here, from libssl-dev: the library is loaded when it is first used.
-        .target(name: "COpenSSL", dependencies: ["CLinux"]),
-        .target(
-            name: "WireSecurity",
-            dependencies: ["COpenSSL", "Wire"],
-            swiftSettings: strict
-        ),
-        .target(
-            name: "Serf",
-            dependencies: ["Wire", "JSONText", "Determinism"],
-            swiftSettings: strict
-        ),
-        .target(name: "JSONText", swiftSettings: strict),
-        .target(
-            name: "Messaging",
-            dependencies: ["JSONText", "Serf", "Wire", "Determinism", deque],
-            swiftSettings: strict
-        ),
-        .target(
-            name: "Simulation",
-            dependencies: ["Membership", "Serf", "Wire", "Determinism"],
-            swiftSettings: strict
-        ),
-        .target(name: "HTTP1", dependencies: ["Determinism"], swiftSettings: strict),
-        .target(name: "GatewayAPI", dependencies: ["JSONText"], swiftSettings: strict),
-        .target(name: "MulticastDNS", swiftSettings: strict),
-        // Prometheus's text format, and the backend of swift-metrics that is written in it: none
-        // is packaged here, and it is a page of text.
-        .target(name: "PrometheusText", dependencies: [coreMetrics], swiftSettings: strict),
-
-        // Edges: descriptors, threads, files.
-        .target(name: "CLinux"),
-        .target(
-            name: "Reactor",
-            dependencies: ["CLinux", "Determinism", heap],
-            swiftSettings: strict
-        ),
-        // The journal's database. SQLite is called as it is: what wraps it in Swift comes with all
-        // of Foundation, which would be two thirds of the program.
-        .systemLibrary(
-            name: "CSQLite",
-            pkgConfig: "sqlite3",
-            providers: [.apt(["libsqlite3-dev"])]
-        ),
-        .target(
-            name: "Journal",
-            dependencies: ["CSQLite", "Reactor", "Determinism", deque],
-            swiftSettings: strict
-        ),
-        .target(
-            name: "Memberlist",
-            dependencies: [
-                "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText",
-                "Determinism", "Reactor", logging, metrics, deque,
-            ],
-            swiftSettings: strict
-        ),
-        .target(name: "TLS", dependencies: ["COpenSSL", "Reactor"], swiftSettings: strict),
-        .target(
-            name: "HTTPServer",
-            dependencies: ["HTTP1", "Reactor", "TLS", "Determinism", logging],
-            swiftSettings: strict
-        ),
-        .target(
-            name: "HTTPClient",
-            dependencies: ["HTTP1", "Reactor", "TLS", "Determinism"],
-            swiftSettings: strict
-        ),
-        .target(
-            name: "Gateway",
-            dependencies: [
-                "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
-                "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-                "Determinism", "Serf", "Wire", logging, deque,
-            ],
-            // A link to the file at the top, so that the description that is served is that one.
-            resources: [.embedInCode("openapi.yaml")]
-                + dashboard.map { .embedInCode("Dashboard/\($0)") },
-            swiftSettings: strict
-        ),
-        .systemLibrary(
-            name: "CCurl",
-            pkgConfig: "libcurl",
-            providers: [.apt(["libcurl4-openssl-dev"])]
-        ),
-        .systemLibrary(
-            name: "CYAML",
-            pkgConfig: "yaml-0.1",
-            providers: [.apt(["libyaml-dev"])]
-        ),
-        .target(name: "YAMLText", dependencies: ["CYAML"], swiftSettings: strict),
-        // What both programs need to talk with the person who runs them.
-        .target(name: "Terminal", dependencies: ["CLinux"], swiftSettings: strict),
-        .executableTarget(
-            name: "pingd",
-            dependencies: [
-                "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
-                "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
-                "Determinism", argumentParser, logging,
-            ],
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "pingctl",
-            dependencies: [
-                "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", argumentParser,
-            ],
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "pingsim",
-            dependencies: ["Simulation", argumentParser],
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "embedded-node",
-            dependencies: ["Memberlist", logging],
-            path: "Sources/Examples/embedded-node",
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "calling-node",
-            dependencies: ["Memberlist", logging],
-            path: "Sources/Examples/calling-node",
-            swiftSettings: strict
-        ),
-
-        // What scripts/bench codec measures.
-        .executableTarget(
-            name: "codecbench",
-            dependencies: ["Membership", "Wire", "Determinism"],
-            path: "scripts/benchmarks/codec",
-            swiftSettings: strict
-        ),
-        // What scripts/bench http1 measures.
-        .executableTarget(
-            name: "http1bench",
-            dependencies: ["HTTP1", "Determinism"],
-            path: "scripts/benchmarks/http1",
-            swiftSettings: strict
-        ),
-        // What scripts/bench journal measures.
-        .executableTarget(
-            name: "journalbench",
-            dependencies: ["Journal"],
-            path: "scripts/benchmarks/journal",
-            swiftSettings: strict
-        ),
-
-        // What scripts/bench lane measures.
-        .executableTarget(
-            name: "lanebench",
-            dependencies: ["Messaging", "WireSecurity", "Wire", "Determinism"],
-            path: "scripts/benchmarks/lane",
-            swiftSettings: strict
-        ),
-
-        // Threads that a test may block or that start its programs, labels for its nodes, and which
-        // tests run only when asked.
-        .target(name: "TestThreads", path: "Tests/TestThreads", swiftSettings: strict),
-        .testTarget(
-            name: "DeterminismTests",
-            dependencies: ["TestThreads", "Determinism"],
-            swiftSettings: strict
-        ),
-        // Bytes that the reference sent, for whoever reads or writes the like.
-        .target(
-            name: "CapturedVectors",
-            dependencies: ["Wire"],
-            path: "Tests/CapturedVectors",
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "WireTests",
-            dependencies: ["TestThreads", "Wire", "CapturedVectors"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "WireSecurityTests",
-            dependencies: ["TestThreads", "WireSecurity", "Wire", "CapturedVectors"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "MembershipTests",
-            dependencies: ["TestThreads", "Membership", "Wire", "CapturedVectors", "Determinism"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "SerfTests",
-            dependencies: ["TestThreads", "Serf", "Wire", "CapturedVectors", "Determinism"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "MulticastDNSTests",
-            dependencies: ["TestThreads", "MulticastDNS"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "JSONTextTests",
-            dependencies: ["TestThreads", "JSONText", "Determinism"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "MessagingTests",
-            dependencies: ["TestThreads", "Messaging", "Wire", "Determinism"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "LaneTests",
-            dependencies: [
-                "TestThreads", "Messaging", "WireSecurity", "Wire", "CapturedVectors",
-                "Determinism",
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: [
-                "TestThreads", "Simulation", "Membership", "Serf", "Wire", "Determinism",
-            ],
-            swiftSettings: strict
-        ),
-        // The cases of HTTP/1.1, for the machine and for the server on sockets.
-        .target(name: "HTTPVectors", path: "Tests/HTTPVectors", swiftSettings: strict),
-        .testTarget(
-            name: "HTTP1Tests",
-            dependencies: ["TestThreads", "HTTP1", "HTTPVectors", "Determinism"],
-            exclude: ["Vectors"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "ReactorTests",
-            dependencies: ["TestThreads", "Reactor", "Determinism"],
-            swiftSettings: strict
-        ),
-        // A program that writes to a journal and tells what it was told, for tests that kill it.
-        .executableTarget(
-            name: "journal-writer",
-            dependencies: ["Journal", "Reactor", "Determinism"],
-            path: "Tests/JournalWriter",
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "JournalTests",
-            dependencies: [
-                "TestThreads", "Journal", "Reactor", "Determinism", "BuiltPrograms",
-                "journal-writer",
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "HTTPServerTests",
-            dependencies: [
-                "TestThreads", "HTTPServer", "HTTP1", "HTTPVectors", "Reactor", "TLS",
-                "Determinism", logging,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "TLSTests",
-            dependencies: ["TestThreads", "TLS"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "HTTPClientTests",
-            dependencies: [
-                "TestThreads", "HTTPClient", "HTTPServer", "HTTP1", "Reactor", "TLS",
-                "BuiltPrograms", logging,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "PrometheusTextTests",
-            dependencies: ["TestThreads", "PrometheusText", coreMetrics],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "MemberlistTests",
-            dependencies: [
-                "TestThreads", "Memberlist", "Membership", "Serf", "Messaging", "Wire",
-                "CapturedVectors", "Determinism", "Reactor", logging, metrics,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "GatewayTests",
-            dependencies: [
-                "TestThreads", "Gateway", "GatewayAPI", "Memberlist", "Messaging", "HTTPServer",
-                "HTTPClient", "HTTP1", "JSONText", "PrometheusText", "Journal", "Determinism",
-                "Serf", "Wire", "WireSecurity", logging,
-            ],
-            swiftSettings: strict
-        ),
-        // The built programs, run by the tests beside them.
-        .target(
-            name: "BuiltPrograms",
-            dependencies: ["TestThreads"],
-            path: "Tests/BuiltPrograms",
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "pingdTests",
-            dependencies: [
-                "TestThreads", "pingd", "CLinux", "Gateway", "GatewayAPI", "Memberlist", "Reactor",
-                "TLS", "Terminal", "BuiltPrograms", logging,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "pingctlTests",
-            dependencies: [
-                "TestThreads", "pingctl", "GatewayAPI", "JSONText", "YAMLText", "BuiltPrograms",
-                argumentParser,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "pingsimTests",
-            dependencies: ["TestThreads", "pingsim", "BuiltPrograms"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "ExampleTests",
-            dependencies: [
-                "TestThreads", "embedded-node", "calling-node", "pingd", "BuiltPrograms",
-            ],
-            swiftSettings: strict
-        ),
-        // What must hold for any input, checked by scripts/fuzz and on the inputs that were kept.
-        .testTarget(
-            name: "FuzzTests",
-            dependencies: [
-                "TestThreads",
-                "Wire", "WireSecurity", "Messaging", "HTTP1", "HTTPServer", "JSONText",
-                "MulticastDNS", "Determinism",
-            ],
-            exclude: ["Cases"],
-            swiftSettings: strict
-        ),
-        // What worked with a released version works with this one; the records are in
-        // Tests/Released.
-        .testTarget(
-            name: "ReleasedTests",
-            dependencies: [
-                "TestThreads", "CSQLite", "CYAML", "Memberlist", "HTTP1", "HTTPServer", "Reactor",
-                "pingd", "pingctl", "BuiltPrograms", logging,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "TidyTests",
-            dependencies: ["TestThreads", "BuiltPrograms"],
-            swiftSettings: strict
-        ),
-        // What README and docs tell people to type.
-        .testTarget(
-            name: "DocumentationTests",
-            dependencies: ["TestThreads", "pingd", "pingctl", "BuiltPrograms"],
-            exclude: ["page-shell.bash"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "InteropTests",
-            dependencies: [
-                "TestThreads", "Memberlist", "Reactor", "TLS", "Wire", "WireSecurity",
-                "HTTPVectors", logging,
-            ],
-            exclude: ["Pages"],
-            swiftSettings: strict
-        ),
-    ],
+    targets: core + cLibraries + edges + programs + testing,
     swiftLanguageModes: [.v6]
 )

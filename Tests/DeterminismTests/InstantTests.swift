@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct InstantTests {
+@Suite(.scoped) struct InstantTests {
     @Test func `time saturates instead of wrapping`() {
         #expect(Instant(nanoseconds: .max) + .seconds(1) == .distantFuture)
         #expect(Instant(nanoseconds: .min) - .seconds(1) == Instant(nanoseconds: .min))
@@ -30,7 +30,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct SplitMix64Tests {
+@Suite(.scoped) struct SplitMix64Tests {
     @Test func `a seed gives the sequence of the paper's reference code`() {
         var random = SplitMix64(seed: 1_234_567)
         let first = (0..<3).map { _ in random.next() }

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// The page of errors has the exit codes, in the words of the programs themselves.
-@Suite(.threadPool) struct ExitCodeTests {
+@Suite(.scoped) struct ExitCodeTests {
     @Test(arguments: ["pingctl", "pingd"])
     func `the page of errors has every exit code`(program: String) throws {
         let page = try #require(Page(path: "docs/errors.md"))
@@ -19,7 +18,7 @@ import Testing
                 }
                 return line.split(separator: "|").map(\.trimming)
             }
-        let help = try BuiltProgram(program).run(["--help"]).output.components(separatedBy: "\n")
+        let help = try TestProgram(program).run(["--help"]).output.components(separatedBy: "\n")
         let said = help.drop { $0 != "EXIT CODES" }.dropFirst().prefix { $0.hasPrefix("  ") }
             .compactMap { line in
                 line.firstMatch(of: #/^  (\d+(?:, \d+)*) +(.+)$/#)

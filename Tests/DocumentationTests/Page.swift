@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
+import TestSupport
 import Testing
 
 /// One page of the documentation; all of them are found by looking.
 struct Page: Sendable, CustomTestStringConvertible {
-    static let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().appendingPathComponent("../..").standardized
+    static let root = Repository.root
 
     /// The front page, and whatever lies in `docs`.
     static let all: [Page] = {
@@ -169,7 +168,7 @@ struct ShellStep: Equatable {
     /// Whether the shell would not ask for more.
     private static func isComplete(_ command: String) throws -> Bool {
         if command.hasSuffix("\\") { return false }
-        let outcome = try BuiltProgram(path: "/bin/bash").run(["-n"], input: command + "\n")
+        let outcome = try TestProgram(path: "/bin/bash").run(["-n"], input: command + "\n")
         return outcome.status == 0 && outcome.errors.isEmpty
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
+import TestSupport
 
 /// A shell in a machine of its own, as far as a page can tell: its ports, its processes, and a
 /// directory that looks like a clone in which `scripts/demo` has been run.
@@ -15,24 +15,18 @@ final class PageShell {
     }
 
     private let program: RunningProgram
-    private let orders: FileHandle
     private let folder: URL
     private var count = 0
     private var read = 0
 
     init() throws {
-        folder = FileManager.default.temporaryDirectory
-            .appendingPathComponent("page-\(UUID().uuidString)")
+        folder = URL(filePath: Temporary.path())
         let clone = folder.appendingPathComponent("pingd")
-        let programs = URL(filePath: try BuiltProgram("pingd").path)
-            .deletingLastPathComponent().path
+        let programs = TestProgram.folder.path
         try Self.makeClone(at: clone, with: programs)
-        let pipe = Pipe()
-        orders = pipe.fileHandleForWriting
-        let driver = URL(fileURLWithPath: #filePath)
-            .deletingLastPathComponent().appendingPathComponent("page-shell.bash")
+        let driver = Repository.file("Tests/DocumentationTests/page-shell.bash")
         let inherited = ProcessInfo.processInfo.environment
-        program = try BuiltProgram(path: "/usr/bin/unshare").start(
+        program = try TestProgram(path: "/usr/bin/unshare").start(
             Self.namespaces + [
                 "env", "--default-signal=INT", "/bin/bash", driver.path, folder.path,
             ],
@@ -40,14 +34,8 @@ final class PageShell {
                 "PATH": "\(programs):\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin",
                 "HOME": folder.path, "TMPDIR": folder.path, "LANG": "C.UTF-8",
             ],
-            standardInput: pipe.fileHandleForReading
+            input: .open
         )
-    }
-
-    deinit {
-        try? orders.close()
-        _ = try? program.waitForExit(within: 20)
-        try? FileManager.default.removeItem(at: folder)
     }
 
     /// Runs a step as often as it takes to be what the page shows, or says what is wrong.
@@ -73,8 +61,8 @@ final class PageShell {
         }
     }
 
-    /// Seconds for one command.
-    private static let limit = 60.0
+    /// For one command.
+    private static let limit = Duration.seconds(60)
 
     private static let namespaces: [String] =
         ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -82,7 +70,7 @@ final class PageShell {
 
     /// Whether this machine lets us have a network of our own.
     static let canRun: Bool = {
-        let unshare = BuiltProgram(path: "/usr/bin/unshare")
+        let unshare = TestProgram(path: "/usr/bin/unshare")
         let outcome = try? unshare.run(
             namespaces + ["ip", "link", "set", "lo", "up"],
             environment: ["PATH": "/usr/bin:/bin:/usr/sbin:/sbin"]
@@ -100,7 +88,7 @@ final class PageShell {
 
     private func missing(_ step: ShellStep, since begin: Int, within seconds: Double) -> String? {
         let expected = ShownText(lines: step.expected)
-        let said = program.output.wait(within: seconds) { text in
+        let said = program.output.wait(within: .seconds(seconds)) { text in
             expected.missing(from: String(text.dropFirst(begin))) == nil
         }
         guard said == nil else { return nil }
@@ -129,7 +117,7 @@ final class PageShell {
         count += 1
         let file = folder.appendingPathComponent("step")
         try Data(step.command.utf8).write(to: file)
-        try orders.write(contentsOf: Data("\(verb) \(count)\n".utf8))
+        program.write(Array("\(verb) \(count)\n".utf8))
         let mark = "\u{1e}\(count) "
         let said = program.output.wait(within: Self.limit) { text in
             text.range(of: mark).map { text[$0.upperBound...].contains("\n") } ?? false
@@ -160,7 +148,7 @@ final class PageShell {
             atPath: quick.appendingPathComponent("debug").path,
             withDestinationPath: programs
         )
-        // A member that uses the Go library; scripts/test builds it.
+        // A member that uses the Go library; scripts/test --peers builds it.
         let peer = ProcessInfo.processInfo.environment["PINGD_GOPEER"]
         try manager.createSymbolicLink(
             atPath: build.appendingPathComponent("gopeer").path,

@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What a page tells people to type works, in the order in which it stands there.
-@Suite(.threadPool, .unlabelled) struct PageTests {
-    private static let mustRun = ["CI", "PINGD_REQUIRE_PEERS"].contains { name in
-        !["", "0"].contains(ProcessInfo.processInfo.environment[name] ?? "")
-    }
-
+@Suite(.scoped, .unlabelled) struct PageTests {
     @Test(
         .whenAsked,
-        .enabled(if: PageShell.canRun || mustRun, "no network namespaces: run as root"),
+        .enabled(
+            if: PageShell.canRun || TestRun.requiresPeers,
+            "no network namespaces: run as root"
+        ),
         arguments: Page.all.filter { !$0.runnable.isEmpty }
     )
     func `every shell block of a page does what the page shows`(page: Page) throws {
         guard let (step, failure) = try Self.firstFailure(of: page) else { return }
         let words = Comment("\(page.path):\(step.line): \(step.command)\n\(failure)")
-        if failure.isProgramMissing, !Self.mustRun {
+        if failure.isProgramMissing, !TestRun.requiresPeers {
             // Said, and no failure: whoever has no such program runs the rest.
             withKnownIssue("scripts/setup --test installs it") { Issue.record(words) }
         } else {
@@ -108,7 +107,13 @@ import Testing
         #expect(ShownText(lines: shown).missing(from: said) == missing)
     }
 
-    @Test(.enabled(if: PageShell.canRun || mustRun, "no network namespaces: run as root"))
+    @Test(
+        .whenAsked,
+        .enabled(
+            if: PageShell.canRun || TestRun.requiresPeers,
+            "no network namespaces: run as root"
+        )
+    )
     func `a page that is wrong is found out`() throws {
         let shell = try PageShell()
         func flaw(_ command: String, _ shown: [String] = []) -> String? {

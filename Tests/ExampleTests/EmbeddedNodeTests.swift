@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct EmbeddedNodeTests {
+@Suite(.scoped) struct EmbeddedNodeTests {
     @Test func `two embedded nodes greet each other, and one sees the other leave`() throws {
         let alice = try start("alice")
         let address = try #require(
@@ -31,7 +30,7 @@ import Testing
     }
 
     @Test func `without a name and a port it says how it is called`() throws {
-        let outcome = try BuiltProgram("embedded-node").run(["alice"])
+        let outcome = try TestProgram("embedded-node").run(["alice"])
         #expect(outcome.status == 64)
         #expect(outcome.output == "Usage: embedded-node NAME PORT [ADDRESS-TO-JOIN]...\n")
     }
@@ -45,14 +44,14 @@ import Testing
 
     /// Line by line, as on a terminal, which `stdbuf` is for; it becomes the program itself.
     private func start(_ name: String, joining address: String? = nil) throws -> RunningProgram {
-        let program = try BuiltProgram("embedded-node")
-        return try BuiltProgram(path: "/usr/bin/stdbuf").start(
+        let program = try TestProgram("embedded-node")
+        return try TestProgram(path: "/usr/bin/stdbuf").start(
             ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? [])
         )
     }
 }
 
-@Suite(.threadPool) struct CallingNodeTests {
+@Suite(.scoped) struct CallingNodeTests {
     @Test func `two nodes call each other, and know that their messages arrived`() throws {
         let alice = try start("alice")
         let address = try #require(
@@ -80,59 +79,39 @@ import Testing
     }
 
     @Test func `without a name and a port it says how it is called`() throws {
-        let outcome = try BuiltProgram("calling-node").run(["alice"])
+        let outcome = try TestProgram("calling-node").run(["alice"])
         #expect(outcome.status == 64)
         #expect(outcome.output == "Usage: calling-node NAME PORT [ADDRESS-TO-JOIN]...\n")
     }
 
     /// Line by line, as on a terminal.
     private func start(_ name: String, joining address: String? = nil) throws -> RunningProgram {
-        let program = try BuiltProgram("calling-node")
-        return try BuiltProgram(path: "/usr/bin/stdbuf").start(
+        let program = try TestProgram("calling-node")
+        return try TestProgram(path: "/usr/bin/stdbuf").start(
             ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? [])
         )
     }
 }
 
 /// The two Python programs that speak to each other through two nodes.
-@Suite(.threadPool) struct PythonRPCTests {
-    private static let examples = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent()
-        .appending(path: "../../Sources/Examples/python-rpc").standardized
+@Suite(.scoped) struct PythonRPCTests {
+    private static let examples = Repository.file("Sources/Examples/python-rpc")
     private static let environment = ["PATH": "/usr/bin:/bin"]
 
-    private func node(_ name: String, _ arguments: [String] = []) throws -> RunningProgram {
-        try BuiltProgram("pingd").start(
-            ["--name", name, "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"] + arguments
-        )
-    }
-
-    private func address(of words: String, in program: RunningProgram) throws -> String {
-        let log = try #require(program.errors.wait(for: words))
-        let line = try #require(log.split(separator: "\n").first { $0.contains(words) })
-        let word = try #require(line.split(separator: " ").first { $0.hasPrefix("address=") })
-        return String(word.dropFirst("address=".count))
-    }
-
     @Test func `a program beside one node answers a program beside another`() throws {
-        let first = try node("node1")
-        let gossip = try address(of: "node is listening", in: first)
-        let second = try node("node2", ["--join", gossip])
-        let urls = try [first, second].map {
-            "http://" + (try address(of: "HTTP API is listening", in: $0))
-        }
-        let python = BuiltProgram(path: "/usr/bin/python3")
+        let urls = try NodeProcess.cluster(2).map(\.url)
+        let python = TestProgram(path: "/usr/bin/python3")
         let server = try python.start(
             [Self.examples.appending(path: "serve.py").path(), urls[1]],
             environment: Self.environment
         )
-        var outcome = BuiltProgram.Outcome(status: 1, output: "", errors: "never called")
-        // Until the nodes know each other, and the second one knows that the method is served.
-        for _ in 0..<200 where outcome.status != 0 {
+        var outcome = TestProgram.Outcome(status: 1, output: "", errors: "never called")
+        try eventually("the second node to know that the method is served") {
             outcome = try python.run(
                 [Self.examples.appending(path: "call.py").path(), urls[0], "node2", "hello"],
                 environment: Self.environment
             )
+            return outcome.status == 0
         }
         #expect(outcome == .init(status: 0, output: "HELLO\n", errors: ""))
         #expect(server.output.wait(for: "node1 called upper\n") != nil)

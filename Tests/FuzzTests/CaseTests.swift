@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What a fuzzer once found, replayed: `Cases/TARGET/` holds an input a file, and stays.
-@Suite(.threadPool) struct CaseTests {
+@Suite(.scoped) struct CaseTests {
     /// A target of scripts/fuzz and what must hold for each of its inputs.
     private struct Target: Sendable {
         let name: String
@@ -29,8 +29,7 @@ import Testing
         Target(name: "dns", check: DNSProperties.check),
     ]
 
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "Cases")
+    private static let folder = Repository.file("Tests/FuzzTests/Cases")
 
     @Test func `no kept input breaks a property any more`() throws {
         for target in Self.targets {

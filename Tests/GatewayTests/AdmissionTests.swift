@@ -4,13 +4,13 @@ import Foundation
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Who may ask.
-@Suite(.threadPool) struct AdmissionTests {
+@Suite(.scoped) struct AdmissionTests {
     private func settings(_ listen: GatewaySettings.Listen) -> GatewaySettings {
         var settings = GatewaySettings(version: "1")
         settings.listen = listen
@@ -200,7 +200,7 @@ import Testing
     }
 
     @Test func `a unix socket serves its owner alone and is gone afterwards`() async throws {
-        let path = "/tmp/pingd-gateway-\(UInt32.random(in: 0...UInt32.max)).sock"
+        let path = Temporary.path()
         try await ServedNode.run {
             $0.listen = .unix(path: path)
         } _: { served in

@@ -3,13 +3,13 @@
 import Foundation
 import GatewayAPI
 import Journal
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// `GET /backup`, and a data directory that is not there any more.
-@Suite(.threadPool) struct BackupRouteTests {
+@Suite(.scoped) struct BackupRouteTests {
     private func with(
         _ body: (Station, JournalStore, DataFolder) async throws -> Void
     ) async throws {
@@ -22,7 +22,7 @@ import Testing
     }
 
     /// Reads a response to its end, byte for byte.
-    private func read(_ connection: RawConnection) throws -> (head: String, body: Data) {
+    private func read(_ connection: TestConnection) throws -> (head: String, body: Data) {
         var all: [UInt8] = []
         while case let piece = try connection.receive(), !piece.isEmpty { all += piece }
         let end = try #require(all.firstRange(of: Array("\r\n\r\n".utf8)))

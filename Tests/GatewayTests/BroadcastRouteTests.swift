@@ -2,14 +2,14 @@
 
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `POST /broadcast` over a real socket.
-@Suite(.threadPool) struct BroadcastRouteTests {
+@Suite(.scoped) struct BroadcastRouteTests {
     @Test(arguments: [
         (#"{"key":"ping","value":0}"#, #"{"key":"ping","value":0}"#), (#"{"text":"a b"}"#, "a b"),
         (#"{"json": {"a": [1]}}"#, #"{"a":[1]}"#), (#"{"base64":"YWI="}"#, "ab"),

@@ -2,7 +2,7 @@
 
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -10,7 +10,7 @@ import Testing
 @testable import Messaging
 
 /// Calls over real sockets, and over a node that leads each call back to its own desk.
-@Suite(.threadPool) struct CallRouteTests {
+@Suite(.scoped) struct CallRouteTests {
     private struct Taken: Decodable, Equatable, Sendable {
         var id: String
         var method: String
@@ -99,7 +99,7 @@ import Testing
             #expect(taken.id.utf8.count == 32 && taken.deadline != nil)
             let reply = try served.ask("POST /rpc/\(taken.id)/reply", body: Array("2".utf8))
             #expect(reply.status == 204)
-            let answer = try caller.answer()
+            let answer = try caller.lastResponse()
             #expect((answer.status, answer.body) == (200, "2"))
             #expect(answer.fields["content-type"] == "application/octet-stream")
             let again = try served.ask("POST /rpc/\(taken.id)/reply", body: [])
@@ -116,10 +116,10 @@ import Testing
             try await served.parks(1)
             let body = [UInt8](repeating: 0x78, count: 1 << 20)
             let caller = try served.open("POST /rpc/node1/big?timeout=60s", body: body)
-            let taken: Taken = try taker.answer().decoded()
+            let taken: Taken = try taker.lastResponse().decoded()
             #expect(taken.bytes == 1 << 20 && taken.text?.utf8.count == 1 << 20)
             #expect(try served.ask("POST /rpc/\(taken.id)/reply", body: body).status == 204)
-            let answer = try caller.answer()
+            let answer = try caller.lastResponse()
             #expect(answer.status == 200 && answer.body.utf8.count == 1 << 20)
         }
     }
@@ -142,7 +142,7 @@ import Testing
                 "POST /rpc/\(taken.id)/reply?status=failed",
                 body: Array("no disk".utf8)
             )
-            let answer = try caller.answer()
+            let answer = try caller.lastResponse()
             #expect(answer.status == 502)
             let problem: ProblemBody = try answer.decoded()
             #expect((problem.code, problem.detail) == ("application-failed", "no disk"))
@@ -160,7 +160,7 @@ import Testing
             #expect(late.status == 409)
             #expect(try late.decoded(ProblemBody.self).code == "lease-over")
             _ = try served.ask("POST /rpc/\(second.id)/reply", body: Array("ok".utf8))
-            #expect(try caller.answer().body == "ok")
+            #expect(try caller.lastResponse().body == "ok")
         }
     }
 
@@ -173,10 +173,10 @@ import Testing
             let taker = try served.open("GET /rpc/next?wait=5m")
             try await served.parks(1)
             let caller = try served.open("POST /rpc/node1/a?timeout=60s", body: [])
-            let taken: Taken = try taker.answer().decoded()
+            let taken: Taken = try taker.lastResponse().decoded()
             #expect(taken.attempt == 1 && gone.isEmpty)
             _ = try served.ask("POST /rpc/\(taken.id)/reply", body: Array("ok".utf8))
-            #expect(try caller.answer().body == "ok")
+            #expect(try caller.lastResponse().body == "ok")
         }
     }
 

@@ -5,14 +5,14 @@ import HTTPServer
 import JSONText
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `/keys?scope=cluster` over a real socket, before members that answer as the test says.
-@Suite(.threadPool) struct ClusterKeysTests {
+@Suite(.scoped) struct ClusterKeysTests {
     private static let first = [UInt8](repeating: 1, count: 32)
     private static let second = [UInt8](repeating: 2, count: 16)
     private static let ids = (first: Node.keyID(of: first), second: Node.keyID(of: second))
@@ -191,7 +191,7 @@ private final class Calls: Sendable {
 }
 
 /// The keys of three real nodes, changed through one of them.
-@Suite(.threadPool) struct KeyRotationTests {
+@Suite(.scoped) struct KeyRotationTests {
     private static let old = [UInt8](repeating: 1, count: 32)
     private static let new = [UInt8](repeating: 2, count: 32)
 
@@ -215,9 +215,9 @@ private final class Calls: Sendable {
             try await Station.start("node2", keys: [Self.old], join: join, serf: serf),
             try await Station.start("node3", keys: [Self.old], join: join, serf: serf),
         ]
-        for name in ["node2", "node3"] { first.sees(name, as: .alive) }
+        for name in ["node2", "node3"] { try first.sees(name, as: .alive) }
         // A query must also reach the node that joined last.
-        others[0].sees("node3", as: .alive)
+        try others[0].sees("node3", as: .alive)
         let (query, names) = ("scope=cluster&timeout=60s", ["node1", "node2", "node3"])
         let key = #"{"action":"install","key":"\#(Base64.encode(Self.new))"}"#
         let installed = try ask(first, "POST /keys?\(query)", key)
@@ -234,6 +234,5 @@ private final class Calls: Sendable {
                 rings.complete && rings.members.map { $0.keys?.map(\.id) } == [[id], [id], [id]]
             )
         }
-        for station in others + [first] { await station.stop() }
     }
 }

@@ -2,13 +2,13 @@
 
 import GatewayAPI
 import Journal
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Named consumers of a journal's inbox, over HTTP.
-@Suite(.threadPool) struct ConsumerTests {
+@Suite(.scoped) struct ConsumerTests {
     struct Leased: Decodable {
         struct Message: Decodable {
             var seq: UInt64
@@ -123,7 +123,7 @@ import Testing
             let one = try station.served.open("GET /messages?consumer=jobs&wait=60s&limit=1")
             let two = try station.served.open("GET /messages?consumer=jobs&wait=60s&limit=1")
             for text in ["a", "b"] { try send(text, station) }
-            let texts = try [one.answer(), two.answer()].flatMap {
+            let texts = try [one.lastResponse(), two.lastResponse()].flatMap {
                 try $0.decoded(Leased.self).messages.map(\.text)
             }
             #expect(Set(texts) == ["a", "b"])
@@ -140,7 +140,7 @@ import Testing
             }
             #expect(try lease("consumer=jobs", station).messages.isEmpty)
             try send("a", station)
-            #expect(try waiting.answer().decoded(Leased.self).messages.map(\.text) == ["a"])
+            #expect(try waiting.lastResponse().decoded(Leased.self).messages.map(\.text) == ["a"])
         }
     }
 
@@ -162,7 +162,7 @@ import Testing
             // The first connection is closed now.
             try wait(for: 1)
             try send("a", station)
-            let lease: Leased = try waiting.answer().decoded()
+            let lease: Leased = try waiting.lastResponse().decoded()
             #expect(lease.messages.map(\.text) == ["a"])
             #expect(lease.messages.map(\.attempt) == [1])
         }
@@ -175,7 +175,7 @@ import Testing
         var wanted = ConsumerQueue.Wanted(consumer: "jobs")
         wanted.wait = .seconds(300)
         let waiting = Task { [wanted] in try await queue.lease(wanted) }
-        while queue.statistics.queues["consumers-waiting"] != 1 { await Task.yield() }
+        try eventually { queue.statistics.queues["consumers-waiting"] == 1 }
         queue.endWaits()
         #expect(try await waiting.value == .leased(Lease()))
         #expect(try await queue.lease(wanted) == .leased(Lease()))

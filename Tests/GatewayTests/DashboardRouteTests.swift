@@ -2,7 +2,7 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 import WireSecurity
 
@@ -11,7 +11,7 @@ import WireSecurity
 /// `GET /`, the page and the fields around it.
 ///
 /// What it does stands in the tests with a browser.
-@Suite(.threadPool) struct DashboardRouteTests {
+@Suite(.scoped) struct DashboardRouteTests {
     private static let browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8"
 
     private static func withToken(_ body: (ServedNode) async throws -> Void) async throws {
@@ -37,8 +37,7 @@ import WireSecurity
     }
 
     @Test func `every file of its folder is in it`() async throws {
-        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .appendingPathComponent("../../Sources/Gateway/Dashboard").standardized
+        let folder = Repository.file("Sources/Gateway/Dashboard")
         let files = try FileManager.default.contentsOfDirectory(atPath: folder.path)
             .filter { $0.hasSuffix(".css") || $0.hasSuffix(".js") }
         #expect(files.count >= 15)

@@ -8,15 +8,14 @@ import Journal
 import Memberlist
 import Messaging
 import Serf
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// `openapi.yaml` and the gateway agree.
-@Suite(.threadPool) struct DescriptionTests {
-    private static let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+@Suite(.scoped) struct DescriptionTests {
+    private static let root = Repository.root
 
     static func text(_ path: String) throws -> String {
         try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
@@ -179,7 +178,7 @@ import Testing
 }
 
 /// Whoever gets a `code` finds it on a page, with what to do.
-@Suite(.threadPool) struct ErrorPageTests {
+@Suite(.scoped) struct ErrorPageTests {
     /// The cells of each row of a table that begins with a code, below that heading.
     private static func rows(under heading: String) throws -> [[String]] {
         let page = try DescriptionTests.text("docs/errors.md").components(separatedBy: "\n")

@@ -2,14 +2,14 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// What Prometheus gets from `GET /sd/prometheus`, over a real socket.
-@Suite(.threadPool) struct DiscoveryRouteTests {
+@Suite(.scoped) struct DiscoveryRouteTests {
     private struct Group: Decodable {
         let targets: [String]
         let labels: [String: String]

@@ -5,14 +5,14 @@ import Glibc
 import HTTPServer
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /coordinates`, `GET /rtt`, and members that are chosen by nearness.
-@Suite(.threadPool) struct DistancesRouteTests {
+@Suite(.scoped) struct DistancesRouteTests {
     private static let cache = #"{"role":"cache"}"#
 
     /// node1 is asked; node2 is near and a cache, node3 far and a cache, node4 the nearest.
@@ -136,16 +136,15 @@ import Testing
         async throws
     {
         let first = try await Station.start("node1", serf: true)
-        let others = [
+        _ = [
             try await Station.start("node2", join: [first.node.boundAddress], serf: true),
             try await Station.start("node3", join: [first.node.boundAddress], serf: true),
         ]
-        for name in ["node2", "node3"] { first.sees(name, as: .alive) }
+        for name in ["node2", "node3"] { try first.sees(name, as: .alive) }
         // Each is probed within two probe intervals.
-        for _ in 0..<30_000 {
-            let list: CoordinatesBody = try first.served.ask("GET /coordinates").decoded()
-            guard list.members.count < 3 else { break }
-            _ = poll(nil, 0, 10)
+        try eventually {
+            try first.served.ask("GET /coordinates").decoded(CoordinatesBody.self).members.count
+                >= 3
         }
         let list: CoordinatesBody = try first.served.ask("GET /coordinates").decoded()
         #expect(list.estimated && list.members.map(\.name) == ["node1", "node2", "node3"])
@@ -153,6 +152,5 @@ import Testing
         #expect(list.members.map { $0.rttMs == nil } == [true, false, false])
         let trip: RoundTripBody = try first.served.ask("GET /rtt?from=node2&to=node3").decoded()
         #expect(trip.estimated && trip.rttMs > 0)
-        for station in others + [first] { await station.stop() }
     }
 }

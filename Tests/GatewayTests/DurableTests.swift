@@ -6,15 +6,16 @@ import GatewayAPI
 import Glibc
 import Memberlist
 import Messaging
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Journal
 
 /// Messages that are kept: in the outbox of one real node, and in the inbox of another.
-@Suite(.threadPool) struct DurableTests {
-    private func post(_ body: String, _ station: Station) throws -> RawConnection.Answer {
+@Suite(.scoped) struct DurableTests {
+    private func post(_ body: String, _ station: Station) throws -> TestResponse {
         try station.served.ask(
             "POST /send",
             fields: ["Content-Type: application/json"],
@@ -30,12 +31,11 @@ import Testing
 
     /// Asks until nothing is under way any more.
     private func settled(_ id: String, _ station: Station) throws -> SendResultBody {
-        for _ in 0..<30_000 {
-            let report: SendResultBody = try station.served.ask("GET /send/\(id)").decoded()
-            if report.pending == 0 { return report }
-            _ = poll(nil, 0, 1)
+        func report() throws -> SendResultBody {
+            try station.served.ask("GET /send/\(id)").decoded()
         }
-        throw Waited()
+        try eventually("\(id) to be settled") { try report().pending == 0 }
+        return try report()
     }
 
     private struct Waited: Error {}
@@ -53,7 +53,7 @@ import Testing
             join: [one.node.boundAddress],
             journal: journal
         )
-        one.sees("node2")
+        try one.sees("node2")
         for text in ["a", "b"] {
             let body = #"{"to":"node2","text":"\#(text)","wait":"delivered","timeout":"60s"}"#
             let answer = try post(body, one)
@@ -70,8 +70,8 @@ import Testing
             journal: journal
         )
         #expect(try texts(two) == ["a", "b"])
-        two.sees("node1", as: .alive)
-        one.sees("node2", as: .alive)
+        try two.sees("node1", as: .alive)
+        try one.sees("node2", as: .alive)
         let body = #"{"to":"node2","text":"c","wait":"delivered","timeout":"60s"}"#
         let answer = try post(body, one)
         #expect(answer.status == 200, "\(answer.body)")
@@ -86,10 +86,10 @@ import Testing
         let (oneJournal, twoJournal) = (try oneFolder.open(), try twoFolder.open())
         let one = try await Station.start("node1", journal: oneJournal)
         var two = try await Station.start("node2", join: [one.node.boundAddress])
-        one.sees("node2")
-        let port = two.node.boundAddress.split(separator: ":").last.flatMap { UInt16($0) } ?? 0
+        try one.sees("node2")
+        let port = two.node.port
         await two.stop()
-        one.sees("node2", as: .dead)
+        try one.sees("node2", as: .dead)
         let answer = try post(#"{"to":"node2","text":"kept","durable":true}"#, one)
         #expect(answer.status == 202, "\(answer.body)")
         let result: SendResultBody = try answer.decoded()
@@ -117,11 +117,11 @@ import Testing
         var journal = try folder.open()
         let two = try await Station.start("node2")
         var one = try await Station.start("node1", join: [two.node.boundAddress], journal: journal)
-        one.sees("node2")
+        try one.sees("node2")
         let first = try post(#"{"to":"node2","text":"1","durable":true,"wait":"delivered"}"#, one)
         #expect(first.status == 200, "\(first.body)")
         await two.stop()
-        one.sees("node2", as: .dead)
+        try one.sees("node2", as: .dead)
         let second: SendResultBody = try post(#"{"to":"node2","text":"2","durable":true}"#, one)
             .decoded()
         await one.stop()
@@ -162,7 +162,7 @@ import Testing
         let one = try await Station.start("node1", journal: oneJournal)
         let join = [one.node.boundAddress]
         var two = try await Station.start("node2", join: join, journal: twoJournal)
-        one.sees("node2")
+        try one.sees("node2")
         // A durable message travels as a call, which the journal does not count as a message.
         for option in ["", #""durable":true,"#] {
             let body = #"{"to":"node2","text":"x",\#(option)"wait":"delivered","timeout":"60s"}"#
@@ -172,8 +172,8 @@ import Testing
         await twoJournal.close()
         let journal = try twoFolder.open()
         two = try await Station.start("node2", join: join, journal: journal)
-        two.sees("node1", as: .alive)
-        one.sees("node2", as: .alive)
+        try two.sees("node1", as: .alive)
+        try one.sees("node2", as: .alive)
         let body = #"{"to":"node2","text":"y","wait":"delivered","timeout":"60s"}"#
         let result: SendResultBody = try post(body, one).decoded()
         #expect(result.results.map(\.status) == ["delivered"])
@@ -205,7 +205,7 @@ import Testing
         let journal = try folder.open()
         let two = try await Station.start("node2", lanes: false)
         let one = try await Station.start("node1", join: [two.node.boundAddress], journal: journal)
-        one.sees("node2")
+        try one.sees("node2")
         let answer = try post(
             #"{"to":"node2","text":"x","durable":true,"wait":"delivered","timeout":"60s"}"#,
             one
@@ -226,9 +226,9 @@ import Testing
         let journal = try folder.open()
         let one = try await Station.start("node1", journal: journal)
         let two = try await Station.start("node2", join: [one.node.boundAddress])
-        one.sees("node2")
+        try one.sees("node2")
         await two.stop()
-        one.sees("node2", as: .dead)
+        try one.sees("node2", as: .dead)
         let answer = try post(
             #"{"to":"node2","text":"x","durable":true,"ttl":"1s","wait":"sent","timeout":"60s"}"#,
             one
@@ -259,7 +259,7 @@ import Testing
 }
 
 /// Two copies of one journal, which give the same numbers to different messages.
-@Suite(.threadPool) struct CopiedJournalTests {
+@Suite(.scoped) struct CopiedJournalTests {
     private func post(_ text: String, _ station: Station) throws {
         let body =
             #"{"to":"node2","text":"\#(text)","durable":true,"wait":"delivered","timeout":"60s"}"#
@@ -295,7 +295,7 @@ import Testing
                 join: [two.node.boundAddress],
                 journal: journal
             )
-            one.sees("node2")
+            try one.sees("node2")
             for text in texts { try post(text, one) }
             let isOutdated = try isOutdated(one)
             await one.stop()
@@ -327,7 +327,7 @@ import Testing
         let journal = try folder.open()
         let two = try await Station.start("node2")
         let one = try await Station.start("node1", join: [two.node.boundAddress], journal: journal)
-        one.sees("node2")
+        try one.sees("node2")
         let batch = OutboxBatch(
             identity: journal.statistics.outboxIdentity,
             entries: [.init(number: 2, payload: Array("lost".utf8))]
@@ -344,7 +344,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct ParcelTests {
+@Suite(.scoped) struct ParcelTests {
     private let parcel = OutboxBatch(
         identity: 0x0102_0304_0506_0708,
         entries: [.init(number: 5, payload: [9]), .init(number: 7, payload: [])]

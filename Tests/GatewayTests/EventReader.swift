@@ -2,6 +2,7 @@
 
 import Foundation
 import Glibc
+import TestSupport
 
 /// A reader of `GET /events`, which may leave at any byte.
 final class EventReader {
@@ -13,21 +14,16 @@ final class EventReader {
         var data = ""
     }
 
-    private(set) var head = ""
-    private let connection: RawConnection
-    private var raw: [UInt8] = []
+    let head: String
+    private let connection: TestConnection
     private var content: [UInt8] = []
     private(set) var hasEnded = false
 
     init(_ address: String, _ target: String = "/events", fields: [String] = []) throws {
-        connection = try RawConnection(address)
+        connection = try TestConnection(address)
         let lines = ["GET \(target) HTTP/1.1", "Host: localhost"] + fields
         try connection.send(Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8))
-        let end = Array("\r\n\r\n".utf8)
-        while raw.firstRange(of: end) == nil { try readMore() }
-        let split = raw.firstRange(of: end)!
-        head = String(decoding: raw[..<split.lowerBound], as: UTF8.self)
-        raw.removeSubrange(..<split.upperBound)
+        head = String(try connection.head().dropLast(2))
     }
 
     /// The next block; `nil` at the end of the stream.
@@ -40,7 +36,9 @@ final class EventReader {
                 return Self.event(text)
             }
             guard !hasEnded else { return nil }
-            try unchunk()
+            let chunk = try connection.chunk()
+            content += chunk
+            hasEnded = chunk.isEmpty
         }
     }
 
@@ -68,22 +66,5 @@ final class EventReader {
             }
         }
         return event
-    }
-
-    private func unchunk() throws {
-        let lineEnd = Array("\r\n".utf8)
-        while raw.firstRange(of: lineEnd) == nil { try readMore() }
-        let line = raw.firstRange(of: lineEnd)!
-        let size = Int(String(decoding: raw[..<line.lowerBound], as: UTF8.self), radix: 16)!
-        while raw.count < line.upperBound + size + 2 { try readMore() }
-        content += raw[line.upperBound..<line.upperBound + size]
-        raw.removeSubrange(..<(line.upperBound + size + 2))
-        hasEnded = size == 0
-    }
-
-    private func readMore() throws {
-        let bytes = try connection.receive()
-        guard !bytes.isEmpty else { throw RawConnection.Failure(what: "cut off") }
-        raw += bytes
     }
 }

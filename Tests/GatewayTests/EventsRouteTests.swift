@@ -5,14 +5,14 @@ import GatewayAPI
 import Glibc
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /events` over a real socket.
-@Suite(.threadPool) struct EventsRouteTests {
+@Suite(.scoped) struct EventsRouteTests {
     private func decoded<Body: Decodable>(_ event: EventReader.Event) throws -> Body {
         try JSONDecoder().decode(Body.self, from: Data(event.data.utf8))
     }
@@ -129,8 +129,7 @@ import Testing
     {
         var limits = FeedLimits()
         limits.events.events = 100
-        let socket = "/tmp/pingd-test-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: socket) }
+        let socket = Temporary.path()
         try await ServedNode.run(limits: limits) { settings in
             // The system holds less for such a socket than for one of TCP.
             settings.listen = .unix(path: socket)
@@ -197,8 +196,8 @@ import Testing
 ///
 /// By counts here; `PINGD_LONG_TESTS=1` makes it a minute of 1,000 events per second, cut off each
 /// 50 ms, and prints what was seen.
-@Suite(.threadPool) struct ResumeTests {
-    private static let isLong = ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
+@Suite(.scoped) struct ResumeTests {
+    private static let isLong = TestRun.isLong
 
     /// What a reader has seen, over all its connections.
     private struct Seen {
@@ -279,7 +278,7 @@ import Testing
             guard isLong else { continue }
             let due = start + .milliseconds(Int(number))
             let early = due - ContinuousClock.now
-            if early > .milliseconds(1) { _ = poll(nil, 0, Int32(early / .milliseconds(1))) }
+            if early > .milliseconds(1) { pause(for: early) }
         }
     }
 }

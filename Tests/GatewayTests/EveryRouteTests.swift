@@ -3,13 +3,13 @@
 import Foundation
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// What holds for every operation of `openapi.yaml`, so that a new one cannot be left out.
-@Suite(.threadPool) struct EveryRouteTests {
+@Suite(.scoped) struct EveryRouteTests {
     /// What needs neither a token nor a permission.
     private static let open: Set = ["/healthz", "/readyz"]
 
@@ -207,7 +207,7 @@ import Testing
                 ("POST /join", #"{"addresses":"127.0.0.1:9","timeout":"1ms"}"#),
             ].map { line, body in (line, try served.open(line, body: Array(body.utf8))) }
             for (line, connection) in waiting {
-                let answer = try connection.answer()
+                let answer = try connection.lastResponse()
                 #expect(answer.status == 503, "\(line)")
                 #expect(try answer.decoded(ProblemBody.self).code == "node-unresponsive", "\(line)")
             }

@@ -3,14 +3,14 @@
 import GatewayAPI
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `POST /members/{name}/forget`, over a real socket.
-@Suite(.threadPool) struct ForgetRouteTests {
+@Suite(.scoped) struct ForgetRouteTests {
     /// A node that has seen db-1 die, beside members that answer calls like this.
     private func run(
         _ answers: [String: CallEvent] = [:],
@@ -85,10 +85,10 @@ import Testing
         let second = try await Station.start("node2", join: [first.node.boundAddress])
         let third = try await Station.start("node3", join: [first.node.boundAddress])
         for (station, name) in [(first, "node2"), (first, "node3"), (second, "node3")] {
-            station.sees(name, as: .alive)
+            try station.sees(name, as: .alive)
         }
         await third.stop()
-        for station in [first, second] { station.sees("node3", as: .dead) }
+        for station in [first, second] { try station.sees("node3", as: .dead) }
         let answer = try first.served.ask("POST /members/node3/forget?timeout=30s")
         #expect(try answer.decoded(ForgetBody.self).forgotten == ["node1", "node2"])
         for station in [first, second] {
@@ -96,7 +96,5 @@ import Testing
             #expect(list.members.map(\.name) == ["node1", "node2"])
             #expect(station.node.snapshot.member(named: "node3")?.state == .dead)
         }
-        await second.stop()
-        await first.stop()
     }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /history` and what `GET /members` shows of former members, over a real socket.
-@Suite(.threadPool) struct HistoryRouteTests {
+@Suite(.scoped) struct HistoryRouteTests {
     private let clock = HandClock()
 
     /// A node that has seen web-1 come and go, and db-1 die.
@@ -131,7 +131,7 @@ import Testing
             clock.pass(72 * 3_600_000)
             // As the alarm does.
             history.keep(Retention())
-            let answer = try waiting.answer()
+            let answer = try waiting.lastResponse()
             #expect(try answer.decoded(MembersBody.self).members.map(\.name) == ["node1"])
             #expect(answer.fields["etag"] != "\"\(version)\"")
         }

@@ -6,20 +6,20 @@ import HTTP1
 import HTTPServer
 import Journal
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `Idempotency-Key`: said twice, done once.
-@Suite(.threadPool) struct IdempotencyTests {
+@Suite(.scoped) struct IdempotencyTests {
     private func post(
         _ served: ServedNode,
         _ key: String,
         _ body: String = #"{"text":"x"}"#,
         to path: String = "/send"
-    ) throws -> RawConnection.Answer {
+    ) throws -> TestResponse {
         try served.ask(
             "POST \(path)",
             fields: ["Idempotency-Key: \(key)"],
@@ -79,8 +79,7 @@ import Testing
                 fields: ["Idempotency-Key: k"],
                 body: Array(body.utf8)
             )
-            for _ in 0..<10_000 where orders(served) == 0 { await Task.yield() }
-            while orders(served) == 0 { await Task.yield() }
+            try eventually { orders(served) != 0 }
             let answer = try post(served, "k", body)
             #expect(answer.status == 409)
             let problem: ProblemBody = try answer.decoded()
@@ -105,15 +104,15 @@ import Testing
                     fields: ["Idempotency-Key: k"],
                     body: Array(body.utf8)
                 )
-                while orders(served) == 0 { await Task.yield() }
+                try eventually { orders(served) != 0 }
                 withExtendedLifetime(open) {}
             }
             var answer = try post(served, "k", body)
-            while answer.status == 409 {
+            try eventually {
+                guard answer.status == 409 else { return true }
                 #expect(try answer.decoded(ProblemBody.self).code == "idempotency-key-in-flight")
-                // The alarm needs a thread of those that tests hold while they ask.
-                await Task.yield()
                 answer = try post(served, "k", body)
+                return false
             }
             #expect(answer.status == 503)
             #expect(try answer.decoded(ProblemBody.self).code == "node-unresponsive")

@@ -3,21 +3,21 @@
 import Foundation
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `/join` and `/leave` over a real socket.
-@Suite(.threadPool) struct JoinLeaveRouteTests {
+@Suite(.scoped) struct JoinLeaveRouteTests {
     private struct Joined: Decodable {
         let joined: Int
         let failed: Int
         let results: [JoinResultBody]
     }
 
-    private func join(_ served: ServedNode, _ body: String) throws -> RawConnection.Answer {
+    private func join(_ served: ServedNode, _ body: String) throws -> TestResponse {
         try served.post(body, to: "/join")
     }
 

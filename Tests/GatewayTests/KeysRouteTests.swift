@@ -4,14 +4,14 @@ import Foundation
 import GatewayAPI
 import JSONText
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `/keys` over a real socket.
-@Suite(.threadPool) struct KeysRouteTests {
+@Suite(.scoped) struct KeysRouteTests {
     private struct Keys: Decodable, Equatable {
         struct Key: Decodable, Equatable {
             let id: String
@@ -47,7 +47,7 @@ import Testing
         try await ServedNode.run(node, hooks: hooks) { served in try await body(served) }
     }
 
-    private func install(_ served: ServedNode, _ key: [UInt8]) throws -> RawConnection.Answer {
+    private func install(_ served: ServedNode, _ key: [UInt8]) throws -> TestResponse {
         try served.post(#"{"action":"install","key":"\#(Base64.encode(key))"}"#, to: "/keys")
     }
 
@@ -55,7 +55,7 @@ import Testing
         try await run([Self.first]) { served in
             let id = (first: Node.keyID(of: Self.first), second: Node.keyID(of: Self.second))
             var bodies: [String] = []
-            func check(_ answer: RawConnection.Answer, _ keys: [[UInt8]]) throws {
+            func check(_ answer: TestResponse, _ keys: [[UInt8]]) throws {
                 #expect(answer.status == 200, "\(answer.body)")
                 let body: Keys = try answer.decoded()
                 #expect(body == Self.list(keys))

@@ -3,14 +3,14 @@
 import GatewayAPI
 import Journal
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// The API of a node that leaves, and the end of the API.
-@Suite(.threadPool) struct LeavingTests {
+@Suite(.scoped) struct LeavingTests {
     @Test func `a node that leaves begins no call, says so, and does everything else`() async throws
     {
         try await ServedNode.run { served in
@@ -43,7 +43,7 @@ import Testing
         let journal = try folder.open()
         let station = try await Station.start("node1", journal: journal)
         let other = try await Station.start("node2", join: [station.node.boundAddress])
-        station.sees("node2")
+        try station.sees("node2")
         await other.stop()
         let consumer = try station.served.open("GET /messages?consumer=jobs&wait=5m")
         let worker = try station.served.open("GET /rpc/next?wait=5m")
@@ -54,20 +54,19 @@ import Testing
                 #"{"to":"node2","text":"x","durable":true,"wait":"delivered","timeout":"60s"}"#.utf8
             )
         )
-        var queues: [String: UInt64] = [:]
-        while queues["consumers-waiting"] != 1 || queues["http-parked"] != 1
-            || queues["sends-remembered"] != 1
-        {
-            await Task.yield()
-            queues = try station.served.ask("GET /self").decoded(SelfBody.self).queues
+        try eventually {
+            let queues = try station.served.ask("GET /self").decoded(SelfBody.self).queues
+            return ["consumers-waiting", "http-parked", "sends-remembered"].allSatisfy {
+                queues[$0] == 1
+            }
         }
         let begun = ContinuousClock.now
         await station.gateway.shutdown(grace: .seconds(50))
         #expect(ContinuousClock.now - begun < .seconds(45), "nobody was waited for")
-        let leased: ConsumerTests.Leased = try consumer.answer().decoded()
+        let leased: ConsumerTests.Leased = try consumer.lastResponse().decoded()
         #expect(leased.messages.isEmpty)
-        #expect(try worker.answer().status == 204)
-        let sent = try sender.answer()
+        #expect(try worker.lastResponse().status == 204)
+        let sent = try sender.lastResponse()
         #expect(sent.status == 202)
         #expect(try sent.decoded(SendResultBody.self).pending == 1)
         await station.node.shutdown()
@@ -92,7 +91,7 @@ import Testing
                     body: Array(#"{"text":"\#(text)","timeout":"1ms"}"#.utf8)
                 )
             }
-            let answers = try waiting.map { try $0.answer() }
+            let answers = try waiting.map { try $0.lastResponse() }
             #expect(answers.map(\.status) == [503, 503])
             let problems: [ProblemBody] = try answers.map { try $0.decoded() }
             #expect(problems.map(\.code) == ["node-unresponsive", "node-unresponsive"])

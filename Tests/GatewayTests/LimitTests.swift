@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// A limit that is hit is answered as the API says, and counted.
-@Suite(.threadPool) struct LimitTests {
+@Suite(.scoped) struct LimitTests {
     /// A limit that is set low, what goes beyond it, and what is then to be seen.
     struct Case: CustomTestStringConvertible, Sendable {
         let limit: @Sendable (inout GatewayLimits) -> Void
@@ -76,12 +76,12 @@ import Testing
         try await ServedNode.run {
             limited.limit(&$0.limits)
         } _: { served in
-            let connection = try RawConnection(served.address)
+            let connection = try TestConnection(served.address)
             try connection.send(Array(limited.request.utf8))
             if let status = limited.status {
-                #expect(try connection.answer().status == status)
+                #expect(try connection.lastResponse().status == status)
             } else {
-                #expect(throws: RawConnection.Failure.self) { try connection.answer() }
+                #expect(throws: TestConnection.EndOfStream.self) { try connection.lastResponse() }
             }
             #expect(try counters(served)[limited.counter] == 1)
         }
@@ -108,8 +108,8 @@ import Testing
     /// One connection is admitted, and the next is not.
     private func refuses(_ served: ServedNode) throws {
         // Admitted by the time that it is accepted, and those are accepted in order.
-        let first = try RawConnection(served.address)
-        let answer = try RawConnection(served.address).answer()
+        let first = try TestConnection(served.address)
+        let answer = try TestConnection(served.address).lastResponse()
         #expect(answer.status == 503)
         #expect(answer.fields["retry-after"] == "1")
         #expect(answer.fields["connection"] == "close")
@@ -125,7 +125,7 @@ import Testing
             $0.limits.pipelined = 2
             $0.limits.writeTimeout = .milliseconds(100)
         } _: { served in
-            let connection = try RawConnection(served.address)
+            let connection = try TestConnection(served.address)
             let request = "GET /openapi.yaml HTTP/1.1\r\nHost: localhost\r\n\r\n"
             // Their answers are far more than the system takes for a peer that does not read.
             try connection.send(Array(String(repeating: request, count: 1_000).utf8))
@@ -145,6 +145,6 @@ import Testing
             guard let answer = try? served.ask("GET /self"), answer.status == 200 else { continue }
             return try answer.decoded(SelfBody.self).counters
         }
-        throw RawConnection.Failure(what: "nobody answers")
+        throw TestFailure("nobody answers")
     }
 }

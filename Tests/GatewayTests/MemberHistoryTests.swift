@@ -3,14 +3,14 @@
 import GatewayAPI
 import Journal
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Which members are still shown after the node has forgotten them, and for how long.
-@Suite(.threadPool) struct MemberHistoryTests {
+@Suite(.scoped) struct MemberHistoryTests {
     private let clock = HandClock()
 
     private func history(_ retention: Retention = Retention()) -> MemberHistory {
@@ -204,7 +204,7 @@ import Testing
 }
 
 /// With a journal the former members and the history outlive the node.
-@Suite(.threadPool) struct KeptHistoryTests {
+@Suite(.scoped) struct KeptHistoryTests {
     private let clock = HandClock()
     private let folder: DataFolder
 

@@ -2,13 +2,13 @@
 
 import Journal
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// What the journal keeps of the members for the next start.
-@Suite(.threadPool) struct MemberMemoryTests {
+@Suite(.scoped) struct MemberMemoryTests {
     @Test func `a member that was given up is not asked after a restart`() async throws {
         let folder = try DataFolder()
         let journal = try folder.open()

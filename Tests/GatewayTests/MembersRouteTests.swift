@@ -2,14 +2,14 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// What `GET /members` shows, over a real socket.
-@Suite(.threadPool) struct MembersRouteTests {
+@Suite(.scoped) struct MembersRouteTests {
     private static let cluster = [
         Member("db-1", .suspect, meta: #"{"zone":"1b","weight":2.50,"spare":true}"#),
         Member("node1", meta: #"{ "zone" : "1a" }"#),
@@ -189,7 +189,7 @@ import Testing
             served.node.publish(
                 MemberSnapshot(version: 20, localName: "node1", members: [Member("node1")])
             )
-            let answer = try waiting.answer()
+            let answer = try waiting.lastResponse()
             #expect(answer.fields["etag"] == "\"20\"")
             #expect(try answer.decoded(MembersBody.self).members.map(\.name) == ["node1"])
         }

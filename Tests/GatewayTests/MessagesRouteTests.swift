@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -9,7 +9,7 @@ import Testing
 @testable import Messaging
 
 /// `GET /messages` over a real socket.
-@Suite(.threadPool) struct MessagesRouteTests {
+@Suite(.scoped) struct MessagesRouteTests {
     private func messages(_ served: ServedNode, _ query: String = "") throws -> MessagesBody {
         let answer = try served.ask("GET /messages\(query)")
         #expect(answer.status == 200)
@@ -120,12 +120,12 @@ import Testing
             try await served.parks(21)
             served.feed.hear("new")
             for connection in waiting {
-                let body: MessagesBody = try connection.answer().decoded()
+                let body: MessagesBody = try connection.lastResponse().decoded()
                 #expect(body.messages.map(\.text) == ["new"])
             }
             try await served.parks(1)
             served.feed.hear(#"{"key":"ping","value":1}"#)
-            let body: MessagesBody = try filtered.answer().decoded()
+            let body: MessagesBody = try filtered.lastResponse().decoded()
             #expect(body.messages.map(\.seq) == [3])
         }
     }

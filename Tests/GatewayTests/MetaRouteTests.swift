@@ -3,14 +3,14 @@
 import Foundation
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `/meta` over a real socket.
-@Suite(.threadPool) struct MetaRouteTests {
+@Suite(.scoped) struct MetaRouteTests {
     private struct Meta: Decodable, Equatable {
         let meta: [String: String]
         let bytes: Int
@@ -125,7 +125,7 @@ import Testing
             served.node.script.withLock { $0.updateAnswer = nil }
             for name in ["a", "b", "c"] {
                 _ = try served.open("PATCH /meta", body: Array(#"{"\#(name)":1}"#.utf8))
-                while told(served).last?.contains(name) != true { await Task.yield() }
+                try eventually { told(served).last?.contains(name) == true }
             }
             #expect(told(served).last == #"{"a":1,"b":1,"c":1}"#)
         }
@@ -136,7 +136,7 @@ import Testing
         try await run(other) { served in
             // {"a":"…",…}: what is around the value, beside the reserved tag.
             let room = 512 - Self.http.utf8.count - 9
-            func put(_ count: Int) throws -> RawConnection.Answer {
+            func put(_ count: Int) throws -> TestResponse {
                 let value = String(repeating: "x", count: count)
                 return try served.ask("PUT /meta", body: Array(#"{"a":"\#(value)"}"#.utf8))
             }

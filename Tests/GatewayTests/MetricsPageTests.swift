@@ -5,14 +5,15 @@ import GatewayAPI
 import Journal
 import Logging
 import PrometheusText
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// What a real node serves, and what is written about it.
-@Suite(.threadPool) struct MetricsPageTests {
+@Suite(.scoped) struct MetricsPageTests {
     /// One of two real nodes, offered over HTTP, after some of all that it can do.
     private static func withNode(_ body: (ServedNode) async throws -> Void) async throws {
         let folder = try DataFolder()
@@ -28,7 +29,7 @@ import Testing
         parts.metrics = metrics
         parts.hooks.journal = journal
         var settings = GatewaySettings(version: "1.2.3")
-        settings.listen = .tcp(host: "127.0.0.1", port: 0)
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         let gateway = try Gateway.start(
             settings,
             node: first,
@@ -59,19 +60,14 @@ import Testing
         _ name: String,
         _ change: (inout NodeSettings) -> Void
     ) async throws -> Node {
-        var settings = NodeSettings(name: name)
-        settings.bindAddress = "127.0.0.1"
-        settings.bindPort = 0
-        settings.profile = .local
-        settings.label = TestLabel.bytes
+        var settings = NodeSettings.forTest(name)
         change(&settings)
-        return try await Node.start(settings, logger: quiet)
+        return try await Node.forTest(settings)
     }
 
-    private static let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    private static let quiet = Logger.silent
 
-    private static let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().appendingPathComponent("../..").standardized
+    private static let root = Repository.root
 
     private static func text(_ path: String) throws -> String {
         try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)

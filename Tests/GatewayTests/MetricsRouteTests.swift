@@ -4,14 +4,14 @@ import GatewayAPI
 import HTTPServer
 import PrometheusText
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /metrics`, before a node that answers as the test says.
-@Suite(.threadPool) struct MetricsRouteTests {
+@Suite(.scoped) struct MetricsRouteTests {
     @Test func `the answer is Prometheus's text, and no cache keeps it`() async throws {
         try await ServedNode.run { served in
             let answer = try served.ask("GET /metrics")
@@ -236,7 +236,7 @@ extension ServedNode {
             let page = try metrics()
             if page.value("pingd_http_requests_in_flight") != nil { return (page, attempt) }
         }
-        throw RawConnection.Failure(what: "no scrape had the counts of the HTTP threads")
+        throw TestFailure("no scrape had the counts of the HTTP threads")
     }
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
-@Suite(.threadPool) struct NearestNameTests {
+@Suite(.scoped) struct NearestNameTests {
     private static let names = ["db-1.example.com", "db-2.example.com", "web1", "web2", "Mail"]
 
     @Test(arguments: [

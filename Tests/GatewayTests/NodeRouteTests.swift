@@ -3,14 +3,14 @@
 import Foundation
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `/self`, health, the description, and what the server says by itself.
-@Suite(.threadPool) struct NodeRouteTests {
+@Suite(.scoped) struct NodeRouteTests {
     @Test func `a node says of itself what it knows, with the counters of HTTP`() async throws {
         try await ServedNode.run { served in
             _ = try served.ask("GET /nothing")
@@ -107,9 +107,9 @@ import Testing
 
     @Test func `bytes that are no request are a problem, not a riddle`() async throws {
         try await ServedNode.run { served in
-            let connection = try RawConnection(served.address)
+            let connection = try TestConnection(served.address)
             try connection.send(Array("HELLO\r\n\r\n".utf8))
-            let answer = try connection.answer()
+            let answer = try connection.lastResponse()
             #expect(answer.status == 400)
             #expect(try answer.decoded(ProblemBody.self).code == "bad-request")
         }
@@ -128,7 +128,7 @@ import Testing
 }
 
 /// However many ask, the node makes one report at a time.
-@Suite(.threadPool) struct SharedReportsTests {
+@Suite(.scoped) struct SharedReportsTests {
     /// Makes a report when the test says so.
     private final class Node: Sendable {
         let asked = Mutex<[SharedReports.Completion]>([])
@@ -170,7 +170,7 @@ import Testing
 }
 
 /// `GET /probes`, and what `/self` says of who asks.
-@Suite(.threadPool) struct ProbesRouteTests {
+@Suite(.scoped) struct ProbesRouteTests {
     private static let page = LatestProbes.Page(
         probes: [
             ProbeResult(

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Web pages of `--http-origin` may use the API, and no others.
-@Suite(.threadPool) struct OtherOriginTests {
+@Suite(.scoped) struct OtherOriginTests {
     private static let page = "Origin: https://console.example.com"
     private static let asks = "Access-Control-Request-Method: PATCH"
 

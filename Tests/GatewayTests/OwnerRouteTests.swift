@@ -3,14 +3,14 @@
 import Foundation
 import GatewayAPI
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Who owns a key, and `/owner` over a real socket.
-@Suite(.threadPool) struct OwnerRouteTests {
+@Suite(.scoped) struct OwnerRouteTests {
     private struct Owner: Decodable {
         let key: String
         let owner: String
@@ -37,8 +37,7 @@ import Testing
 
     /// The vectors of `docs/ownership.md`, so that other programs compute the same.
     @Test func `scores are those of the page`() throws {
-        let root = URL(fileURLWithPath: #filePath)
-            .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+        let root = Repository.root
         let page = try String(
             contentsOf: root.appendingPathComponent("docs/ownership.md"),
             encoding: .utf8

@@ -3,16 +3,16 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Who may do what.
-@Suite(.threadPool) struct PermissionTests {
+@Suite(.scoped) struct PermissionTests {
     private func settings(_ change: (inout GatewaySettings) -> Void) -> GatewaySettings {
         var settings = GatewaySettings(version: "1")
-        settings.listen = .tcp(host: "127.0.0.1", port: 0)
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         change(&settings)
         return settings
     }

@@ -4,6 +4,7 @@ import Glibc
 import HTTPClient
 import HTTPServer
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -42,7 +43,7 @@ struct Proxied {
         gateway.limits.bodyTimeout = .seconds(900)
         gateway.limits.bodyProgressTimeout = .seconds(900)
         change(&settings, &gateway)
-        gateway.listen = .tcp(host: "127.0.0.1", port: 0)
+        gateway.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         switch way {
         case .calls: try await run(upstream, settings, gateway, caller: caller, body)
         case .lane: try await run(upstream, settings, gateway, keys: [], body)
@@ -101,7 +102,7 @@ struct Proxied {
             join: [two.node.boundAddress],
             suspicionMult: patience
         )
-        one.sees("node2")
+        try one.sees("node2")
         let stations = [one, two]
         try await body(
             Proxied(served: one.served, upstream: upstream, calls: nil, stations: stations)
@@ -111,11 +112,7 @@ struct Proxied {
 
     /// Waits until no call is under way.
     func settled(sourceLocation: SourceLocation = #_sourceLocation) async throws {
-        for _ in 0..<30_000 {
-            guard try await callsUnderWay() > 0 else { break }
-            _ = poll(nil, 0, 1)
-        }
-        #expect(try await callsUnderWay() == 0, sourceLocation: sourceLocation)
+        try await eventually("calls to end") { try await callsUnderWay() == 0 }
         for station in stations {
             let counters = try #require(await station.node.report()).counters
             let ended = counters.filter { $0.name.hasPrefix("lane-ended-") }

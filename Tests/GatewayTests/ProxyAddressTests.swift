@@ -3,13 +3,13 @@
 import Determinism
 import HTTP1
 import HTTPServer
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// What an application behind the proxy says of addresses, and what it is told.
-@Suite(.threadPool) struct ProxyAddressTests {
+@Suite(.scoped) struct ProxyAddressTests {
     private static let address = PublicAddress(
         scheme: "https",
         authority: "web.example:8443",

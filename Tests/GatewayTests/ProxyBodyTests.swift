@@ -7,14 +7,14 @@ import HTTP1
 import HTTPServer
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Bodies that are relayed both ways while they come.
-@Suite(.threadPool) struct ProxyBodyTests {
+@Suite(.scoped) struct ProxyBodyTests {
     private static let chunkedPost = """
         POST /proxy/node2/echo HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
         Transfer-Encoding: chunked\r\n\r\n
@@ -23,11 +23,11 @@ import Testing
     @Test(arguments: Proxied.Way.allCases)
     func `chunks and trailers go both ways`(way: Proxied.Way) async throws {
         try await Proxied.run(over: way) { proxied in
-            let connection = try RawConnection(proxied.served.address)
+            let connection = try TestConnection(proxied.served.address)
             try connection.send(Array(Self.chunkedPost.utf8))
             try connection.send(Array("5\r\nhello\r\n".utf8))
             try connection.send(Array("6\r\n world\r\n0\r\nX-Sum: 11\r\n\r\n".utf8))
-            let answer = try connection.answer()
+            let answer = try connection.lastResponse()
             #expect(answer.status == 200)
             #expect(answer.fields["transfer-encoding"] == "chunked")
             #expect(answer.body.contains("hello") && answer.body.contains(" world"))
@@ -38,14 +38,14 @@ import Testing
 
     /// Bytes of the large bodies: more with PINGD_LONG_TESTS=1.
     private static var large: Int {
-        ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1" ? 1 << 30 : 64 << 20
+        TestRun.isLong ? 1 << 30 : 64 << 20
     }
 
     @Test(arguments: Proxied.Way.allCases)
     func `a large body comes back whole`(way: Proxied.Way) async throws {
         try await Proxied.run(over: way) { proxied in
             let count = Self.large
-            let connection = try RawConnection(proxied.served.address)
+            let connection = try TestConnection(proxied.served.address)
             try connection.send(
                 Array(
                     ("POST /proxy/node2/echo HTTP/1.1\r\nHost: localhost\r\n"
@@ -63,7 +63,7 @@ import Testing
     func `a large answer comes whole, to a slow reader too`(way: Proxied.Way) async throws {
         try await Proxied.run(over: way) { proxied in
             let count = Self.large
-            let connection = try RawConnection(proxied.served.address)
+            let connection = try TestConnection(proxied.served.address)
             try connection.send(
                 Array(
                     ("GET /proxy/node2/zeros?\(count) HTTP/1.1\r\nHost: localhost\r\n"
@@ -71,14 +71,14 @@ import Testing
                 )
             )
             // Long enough for everything on the way to fill.
-            _ = poll(nil, 0, 300)
+            pause(for: .milliseconds(300))
             try expect(count, of: connection, repeating: [UInt8](repeating: 0, count: 1 << 20))
             try await proxied.settled()
         }
     }
 
     /// On a thread of its own: those of tasks may all be taken by tests that wait.
-    private func sendMeanwhile(_ bytes: [UInt8], times: Int, to connection: RawConnection) {
+    private func sendMeanwhile(_ bytes: [UInt8], times: Int, to connection: TestConnection) {
         Thread.detachNewThread {
             for _ in 0..<times {
                 do {
@@ -93,7 +93,7 @@ import Testing
     /// What comes is `count` bytes of `piece`, again and again.
     private func expect(
         _ count: Int,
-        of connection: RawConnection,
+        of connection: TestConnection,
         repeating piece: [UInt8]
     ) throws {
         var head: [UInt8] = []
@@ -143,16 +143,16 @@ import Testing
         try await Proxied.run(over: way) { settings, _ in
             settings.paths = ["/echo"]
         } _: { proxied in
-            let connection = try RawConnection(proxied.served.address)
+            let connection = try TestConnection(proxied.served.address)
             try connection.send(head("echo"))
             let goOn = String(decoding: try connection.receive(), as: UTF8.self)
             #expect(goOn == "HTTP/1.1 100 Continue\r\n\r\n")
             try connection.send(Array("ab".utf8))
-            let answer = try connection.answer()
+            let answer = try connection.lastResponse()
             #expect((answer.status, answer.body) == (200, "ab"))
-            let refused = try RawConnection(proxied.served.address)
+            let refused = try TestConnection(proxied.served.address)
             try refused.send(head("other"))
-            #expect(try refused.answer().status == 403)
+            #expect(try refused.lastResponse().status == 403)
             try await proxied.settled()
         }
     }
@@ -190,21 +190,16 @@ import Testing
                 fields: ["Content-Length: \(body.count)"]
             )
             sendMeanwhile(body, times: 1, to: connection)
-            var found: Upstream.Sips?
-            for _ in 0..<30_000 {
-                found = proxied.upstream.sips.withLock { $0 }
-                guard found == nil else { break }
-                _ = poll(nil, 0, 1)
-            }
-            let sips = try #require(found)
+            try eventually { proxied.upstream.sips.withLock { $0 != nil } }
+            let sips = try #require(proxied.upstream.sips.withLock { $0 })
             for wanted in stride(from: 100_000, through: body.count, by: 100_000) {
                 sips.take(100_000)
-                for _ in 0..<30_000 where sips.taken.value < wanted { _ = poll(nil, 0, 1) }
+                try eventually { sips.taken.value >= wanted }
                 // What is read at once is handed on whole.
                 #expect((wanted..<wanted + 65_536).contains(sips.taken.value))
             }
             sips.take(1)
-            let answer = try connection.answer()
+            let answer = try connection.lastResponse()
             #expect((answer.status, answer.body) == (200, "\(Upstream.Sips.sum(body))"))
             try await proxied.settled()
         }
@@ -219,15 +214,10 @@ import Testing
                 do {
                     let fields = number == 2 ? ["Content-Length: 1000"] : []
                     let connection = try proxied.served.open(request, fields: fields)
-                    for _ in 0..<30_000
-                    where proxied.upstream.heads.withLock({ $0.count }) <= number {
-                        _ = poll(nil, 0, 1)
-                    }
+                    try eventually { proxied.upstream.heads.withLock({ $0.count }) > number }
                     withExtendedLifetime(connection) {}
                 }
-                for _ in 0..<30_000 where proxied.upstream.left.value <= number {
-                    _ = poll(nil, 0, 1)
-                }
+                try eventually { proxied.upstream.left.value > number }
                 #expect(proxied.upstream.left.value == number + 1, "\(request)")
             }
             try await proxied.settled()
@@ -269,7 +259,7 @@ import Testing
                 try proxied.served.open("POST /proxy/node2/echo", body: Array("\(number)".utf8))
             }
             for (number, connection) in connections.enumerated() {
-                let answer = try connection.answer()
+                let answer = try connection.lastResponse()
                 #expect((answer.status, answer.body) == (200, "\(number)"))
             }
             try await proxied.settled()
@@ -281,13 +271,13 @@ import Testing
         async throws
     {
         try await Proxied.run(over: way) { proxied in
-            let connection = try RawConnection(proxied.served.address)
+            let connection = try TestConnection(proxied.served.address)
             try connection.send(Array(Self.chunkedPost.utf8))
             // One byte a chunk: frames would take six for each.
             let chunk = Array("1\r\nx\r\n".utf8)
             let many = Array(repeatElement(chunk, count: 100_000).joined())
             sendMeanwhile(many + Array("0\r\n\r\n".utf8), times: 1, to: connection)
-            let answer = try connection.answer()
+            let answer = try connection.lastResponse()
             #expect(answer.status == 200, "\(answer.body.prefix(500))")
             #expect(answer.body.count(where: { $0 == "x" }) == 100_000)
             try await proxied.settled()
@@ -296,7 +286,7 @@ import Testing
 }
 
 /// What two threads have the proxy say keeps its order.
-@Suite(.threadPool) struct ProxyOrderTests {
+@Suite(.scoped) struct ProxyOrderTests {
     /// What was written into a call, and how much of that is not said to be taken.
     private final class Written: Sendable {
         let bytes = Mutex<[UInt8]>([])

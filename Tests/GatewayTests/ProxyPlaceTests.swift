@@ -3,18 +3,18 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Applications that have an origin of their own (`--proxy-listen`).
-@Suite(.threadPool) struct ProxyPlaceTests {
+@Suite(.scoped) struct ProxyPlaceTests {
     private static let token = BearerToken(Array("s3cret".utf8))
     /// `any:s3cret`, as a browser sends it.
     private static let password = ["Authorization: Basic YW55OnMzY3JldA=="]
 
-    private func code(_ answer: RawConnection.Answer) throws -> String {
+    private func code(_ answer: TestResponse) throws -> String {
         try answer.decoded(ProblemBody.self).code
     }
 
@@ -24,7 +24,7 @@ import Testing
         _ body: (_ api: ServedNode, _ proxy: ServedNode) async throws -> Void
     ) async throws {
         try await Proxied.run { _, gateway in
-            gateway.proxyPlace = .listener(.tcp(host: "127.0.0.1", port: 0))
+            gateway.proxyPlace = .listener(.tcp(host: "127.0.0.1", port: TestPort.next()))
             change(&gateway)
         } _: { proxied in
             let api = proxied.served
@@ -74,7 +74,7 @@ import Testing
             gateway.proxyPlace = .host("Apps.example")
             gateway.tokens = [Self.token]
         } _: { proxied in
-            func ask(_ path: String, at host: String) throws -> RawConnection.Answer {
+            func ask(_ path: String, at host: String) throws -> TestResponse {
                 let fields =
                     host.contains("apps") ? Self.password : ["Authorization: Bearer s3cret"]
                 return try proxied.served.ask("GET \(path)", fields: fields, host: host)

@@ -8,15 +8,16 @@ import HTTPServer
 import Logging
 import Messaging
 import Synchronization
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Requests to the application beside a member.
-@Suite(.threadPool) struct ProxyTests {
-    private func code(_ answer: RawConnection.Answer) throws -> String {
+@Suite(.scoped) struct ProxyTests {
+    private func code(_ answer: TestResponse) throws -> String {
         try answer.decoded(ProblemBody.self).code
     }
 
@@ -135,7 +136,7 @@ import Testing
 
     @Test func `a request goes no further than Max-Forwards lets it`() async throws {
         try await Proxied.run { proxied in
-            func ask(_ method: String, _ limit: String) throws -> RawConnection.Answer {
+            func ask(_ method: String, _ limit: String) throws -> TestResponse {
                 let fields = ["Max-Forwards: \(limit)"]
                 return try proxied.served.ask("\(method) /proxy/node2/a", fields: fields)
             }
@@ -334,7 +335,7 @@ import Testing
 }
 
 /// The proxy of two real nodes, over a lane between them.
-@Suite(.threadPool) struct ProxyLaneTests {
+@Suite(.scoped) struct ProxyLaneTests {
     @Test(arguments: [[], [[UInt8](repeating: 7, count: 32)]])
     func `requests and large answers go over a lane, and to oneself`(keys: [[UInt8]])
         async throws
@@ -348,7 +349,7 @@ import Testing
             keys: keys,
             join: [two.node.boundAddress]
         )
-        one.sees("node2")
+        try one.sees("node2")
         let simple = try one.served.ask("GET /proxy/node2/hello?x=1")
         #expect((simple.status, simple.body) == (200, "GET /hello"), "\(simple.body)")
         let own = try two.served.ask("GET /proxy/node2/own")
@@ -371,9 +372,6 @@ import Testing
         let short = try one.served.ask("GET /proxy/node2/dies?1000")
         #expect(short.status == 502)
         #expect(try short.decoded(ProblemBody.self).code == "bad-upstream-answer")
-        await one.stop()
-        await two.stop()
-        await upstream.server.shutdown(grace: .zero)
     }
 
     @Test(arguments: [("GET", true), ("POST", false)])
@@ -386,19 +384,16 @@ import Testing
         settings.upstream = try UpstreamAddress("http://\(upstream.server.boundAddress)")
         let one = try await Station.start("node1")
         let two = try await Station.start("node2", proxy: settings, join: [one.node.boundAddress])
-        one.sees("node2")
+        try one.sees("node2")
         let request = try one.served.open("\(method) /proxy/node2/never", body: [1])
-        while upstream.heads.withLock({ $0.isEmpty }) { await Task.yield() }
-        let port = try #require(UInt16(two.node.boundAddress.split(separator: ":").last ?? ""))
+        try eventually { !upstream.heads.withLock({ $0.isEmpty }) }
+        let port = two.node.port
         await two.node.shutdown()
         await two.gateway.shutdown(grace: .zero)
-        let again = try await Station.start("node2", join: [one.node.boundAddress], port: port)
-        let answer = try request.answer()
+        _ = try await Station.start("node2", join: [one.node.boundAddress], port: port)
+        let answer = try request.lastResponse()
         #expect(answer.status == 502)
         let problem: ProblemBody = try answer.decoded()
         #expect((problem.code, problem.retryable) == ("call-lost", isRetryable))
-        await one.stop()
-        await again.stop()
-        await upstream.server.shutdown(grace: .zero)
     }
 }

@@ -6,21 +6,21 @@ import HTTP1
 import HTTPServer
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Connections through the proxy that go over to another protocol, such as WebSocket.
-@Suite(.threadPool) struct ProxyUpgradeTests {
+@Suite(.scoped) struct ProxyUpgradeTests {
     private static let wish = ["Connection: Upgrade", "Upgrade: mirror"]
 
     /// Asks for the protocol of `/mirror`, and returns the connection and the head of the answer.
     private func open(
         _ proxied: Proxied,
         to path: String = "/proxy/node2/mirror"
-    ) throws -> (connection: RawConnection, head: String) {
+    ) throws -> (connection: TestConnection, head: String) {
         let connection = try proxied.served.open("GET \(path)", fields: Self.wish)
         var head: [UInt8] = []
         while !head.suffix(4).elementsEqual("\r\n\r\n".utf8) {
@@ -31,7 +31,7 @@ import Testing
         return (connection, String(decoding: head, as: UTF8.self))
     }
 
-    private func read(_ connection: RawConnection, _ count: Int = .max) throws -> [UInt8] {
+    private func read(_ connection: TestConnection, _ count: Int = .max) throws -> [UInt8] {
         var all: [UInt8] = []
         while all.count < count {
             let bytes = try connection.receive()
@@ -71,7 +71,7 @@ import Testing
                 connection.endSending()
             }
             // Long enough for everything on the way to fill.
-            _ = poll(nil, 0, 200)
+            pause(for: .milliseconds(200))
             let all = try read(connection)
             try #require(all.count == 16 << 20 + 3)
             let isSame = all.withUnsafeBytes { all in
@@ -96,7 +96,7 @@ import Testing
 
     @Test func `a client that goes ends its connection at the application`() async throws {
         try await Proxied.run { proxied in
-            var connection: RawConnection? = try open(proxied).connection
+            var connection: TestConnection? = try open(proxied).connection
             try connection?.send([1])
             connection = nil
             try await proxied.settled()

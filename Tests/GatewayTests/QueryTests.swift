@@ -4,14 +4,14 @@ import Foundation
 import GatewayAPI
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `POST /queries/{name}` and the programs that answer, over real nodes.
-@Suite(.threadPool) struct QueryTests {
+@Suite(.scoped) struct QueryTests {
     private static let lines = ["Accept: application/x-ndjson"]
 
     private func withStations(
@@ -25,7 +25,7 @@ import Testing
             stations.append(try await Station.start("node\(number)", join: [address], serf: serf))
         }
         for station in stations {
-            for number in 1...count { station.sees("node\(number)", as: .alive) }
+            for number in 1...count { try station.sees("node\(number)", as: .alive) }
         }
         do {
             try await body(stations.map(\.served))
@@ -52,7 +52,7 @@ import Testing
         _ words: String,
         at node: ServedNode,
         status: String = "ok"
-    ) throws -> RawConnection.Answer {
+    ) throws -> TestResponse {
         let line = "POST /queries/\(query.id)/answer?status=\(status)"
         return try node.ask(line, body: Array(words.utf8))
     }
@@ -67,7 +67,7 @@ import Testing
             #expect(taken.deadline != nil && taken.limit == 1 << 20)
             #expect(try answer(taken, "0.42", at: nodes[1]).status == 204)
             #expect(try answer(own, "no disk", at: nodes[0], status: "failed").status == 204)
-            let result: QueryResultBody = try asker.answer().decoded()
+            let result: QueryResultBody = try asker.lastResponse().decoded()
             #expect(result.name == "load" && result.silent == ["node3"])
             #expect(result.answers.map(\.from) == ["node2"])
             #expect((result.answers[0].text, result.answers[0].base64) == ("0.42", "MC40Mg=="))
@@ -102,7 +102,7 @@ import Testing
     @Test func `a reader of lines that leaves gives the query up`() async throws {
         try await withStations(2) { nodes in
             try announce("load", at: nodes)
-            var asker: RawConnection? = try nodes[0].open(
+            var asker: TestConnection? = try nodes[0].open(
                 "POST /queries/load?to=node2&timeout=60s",
                 fields: Self.lines,
                 body: []
@@ -144,7 +144,7 @@ import Testing
             #expect(try refusal.decoded(ProblemBody.self).limit == taken.limit)
             _ = try answer(taken, String(long.dropLast()), at: nodes[1])
             _ = try answer(own, "short", at: nodes[0])
-            let result: QueryResultBody = try asker.answer().decoded()
+            let result: QueryResultBody = try asker.lastResponse().decoded()
             #expect(Set(result.answers.map(\.from)) == ["node1", "node2"])
             #expect(result.silent.isEmpty && result.failed.isEmpty)
             let silent: QueryResultBody = try nodes[0].ask("POST /queries/a?timeout=1ms").decoded()

@@ -3,14 +3,15 @@
 import Foundation
 import GatewayAPI
 import Logging
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Two real nodes on loopback, the first of them offered over HTTP.
-@Suite(.threadPool) struct RealNodeTests {
+@Suite(.scoped) struct RealNodeTests {
     private struct Pair {
         let first: Node
         let second: Node
@@ -28,12 +29,12 @@ import Testing
                 }
                 version = body.version
             }
-            throw RawConnection.Failure(what: "node2 was never \(state)")
+            throw TestFailure("node2 was never \(state)")
         }
     }
 
     private static func quiet() -> Logger {
-        Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        Logger.silent
     }
 
     private static func node(
@@ -41,15 +42,11 @@ import Testing
         meta: String = "",
         feed: Feed? = nil
     ) async throws -> Node {
-        var settings = NodeSettings(name: name)
-        settings.bindAddress = "127.0.0.1"
-        settings.bindPort = 0
-        settings.profile = .local
-        settings.label = TestLabel.bytes
+        var settings = NodeSettings.forTest(name)
         settings.profile.tcpTimeout = .seconds(30)
         settings.metadata = Array(meta.utf8)
         if let feed { settings.news = { feed.hear($0) } }
-        return try await Node.start(settings, logger: quiet())
+        return try await Node.forTest(settings)
     }
 
     private func withPair(_ body: (Pair) async throws -> Void) async throws {
@@ -60,7 +57,7 @@ import Testing
             meta: #"{"pingd":{"v":1,"http":"10.0.0.2:8946"}}"#
         )
         var settings = GatewaySettings(version: "1")
-        settings.listen = .tcp(host: "127.0.0.1", port: 0)
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         let gateway = try Gateway.start(
             settings,
             node: first,
@@ -181,7 +178,7 @@ import Testing
 
     @Test func `the limit of a packet is the true one`() async throws {
         try await withPair { pair in
-            func send(_ bytes: Int) throws -> RawConnection.Answer {
+            func send(_ bytes: Int) throws -> TestResponse {
                 try pair.served.ask(
                     "POST /send?reliable=false&to=node2",
                     fields: ["Content-Type: application/octet-stream"],

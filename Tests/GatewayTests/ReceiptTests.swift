@@ -2,14 +2,14 @@
 
 import GatewayAPI
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// How far a message has come: in the answer, in `GET /send/{id}`, and as events.
-@Suite(.threadPool) struct ReceiptTests {
+@Suite(.scoped) struct ReceiptTests {
     private static func delivery(
         _ name: String,
         _ status: DeliveryStatus,
@@ -29,7 +29,7 @@ import Testing
     private func send(
         _ deliveries: [Delivery],
         _ body: String = #"{"text":"x","wait":"delivered"}"#,
-        _ look: (ServedNode, RawConnection.Answer) throws -> Void
+        _ look: (ServedNode, TestResponse) throws -> Void
     ) async throws {
         try await ServedNode.run { served in
             served.node.answer { _ in .success(deliveries) }

@@ -2,14 +2,14 @@
 
 import GatewayAPI
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /samples`, and the samples behind it.
-@Suite(.threadPool) struct SamplesRouteTests {
+@Suite(.scoped) struct SamplesRouteTests {
     private static let now = WallClock.microseconds / 1_000
 
     /// What a node says that was started `uptime` ago.

@@ -2,16 +2,16 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Every way in which `POST /send` says no, over a real socket.
-@Suite(.threadPool) struct SendErrorTests {
+@Suite(.scoped) struct SendErrorTests {
     private func problem(
-        _ answer: RawConnection.Answer,
+        _ answer: TestResponse,
         _ status: Int,
         _ code: String,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -213,7 +213,7 @@ import Testing
             let fields = ["Content-Type: application/octet-stream"]
             #expect(try served.ask("POST /send", fields: fields, body: fit).status == 200)
             #expect(served.node.lastOrder?.payload.count == 1_048_576)
-            let refused = try RawConnection(served.address)
+            let refused = try TestConnection(served.address)
             // The head alone must be enough to be refused.
             try refused.send(
                 Array(
@@ -221,7 +221,7 @@ import Testing
                         .utf8
                 )
             )
-            #expect(try problem(refused.answer(), 413, "body-too-large").limit == 1_048_576)
+            #expect(try problem(refused.lastResponse(), 413, "body-too-large").limit == 1_048_576)
         }
     }
 

@@ -2,14 +2,14 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// What `POST /send` makes of a message, over a real socket.
-@Suite(.threadPool) struct SendRouteTests {
+@Suite(.scoped) struct SendRouteTests {
     /// The order that a JSON body becomes.
     private func order(_ body: String, type: String? = nil) async throws -> SendOrder? {
         var order: SendOrder?

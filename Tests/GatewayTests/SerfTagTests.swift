@@ -4,14 +4,14 @@ import Foundation
 import GatewayAPI
 import Serf
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// Tags of members of a Serf cluster, in `/members` and `/meta`.
-@Suite(.threadPool) struct SerfTagTests {
+@Suite(.scoped) struct SerfTagTests {
     private struct Meta: Decodable {
         let meta: [String: String]
         let bytes: Int
@@ -117,9 +117,9 @@ import Testing
         let join = [first.node.boundAddress]
         let second = try await Station.start("node2", join: join, lanes: false, serf: true)
         let third = try await Station.start("node3", join: join, lanes: false, serf: true)
-        for station in [first, second] { station.sees("node3", as: .alive) }
+        for station in [first, second] { try station.sees("node3", as: .alive) }
         await third.stop()
-        for station in [first, second] { station.sees("node3", as: .dead) }
+        for station in [first, second] { try station.sees("node3", as: .dead) }
         let answer = try first.served.ask("POST /members/node3/forget?timeout=30s")
         #expect(try answer.decoded(ForgetBody.self).forgotten == ["node1"])
         for station in [first, second] {
@@ -128,8 +128,6 @@ import Testing
                 return list.members.map(\.name) == ["node1", "node2"]
             }
         }
-        await second.stop()
-        await first.stop()
     }
 }
 

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Logging
+import TestSupport
 
 @testable import Gateway
 
@@ -23,7 +24,7 @@ struct ServedNode {
         _ body: (ServedNode) async throws -> Void
     ) async throws {
         var settings = GatewaySettings(version: "9.8.7")
-        settings.listen = .tcp(host: "127.0.0.1", port: 0)
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         change(&settings)
         let feed = Feed(limits: limits, first: 1)
         var parts = GatewayParts(feed: feed)
@@ -32,7 +33,7 @@ struct ServedNode {
             settings,
             access: node.access,
             parts,
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         do {
             let served = ServedNode(
@@ -55,14 +56,8 @@ struct ServedNode {
         fields: [String] = [],
         host: String? = "localhost",
         body: [UInt8]? = nil
-    ) throws -> RawConnection {
-        var lines = ["\(requestLine) HTTP/1.1", "Connection: close"] + fields
-        if let host { lines.append("Host: \(host)") }
-        if let body { lines.append("Content-Length: \(body.count)") }
-        let connection = try RawConnection(address)
-        try connection.send(Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8))
-        try connection.send(body ?? [])
-        return connection
+    ) throws -> TestConnection {
+        try TestConnection(address, request: requestLine, fields: fields, host: host, body: body)
     }
 
     func ask(
@@ -70,8 +65,8 @@ struct ServedNode {
         fields: [String] = [],
         host: String? = "localhost",
         body: [UInt8]? = nil
-    ) throws -> RawConnection.Answer {
-        try open(requestLine, fields: fields, host: host, body: body).answer()
+    ) throws -> TestResponse {
+        try open(requestLine, fields: fields, host: host, body: body).lastResponse()
     }
 
     /// What `curl -d BODY …/send` sends, when no type is given.
@@ -79,7 +74,7 @@ struct ServedNode {
         _ body: String,
         type: String? = "application/x-www-form-urlencoded",
         to path: String = "/send"
-    ) throws -> RawConnection.Answer {
+    ) throws -> TestResponse {
         let fields = type.map { ["Content-Type: \($0)"] } ?? []
         return try ask("POST \(path)", fields: fields, body: Array(body.utf8))
     }
@@ -88,11 +83,9 @@ struct ServedNode {
 extension ServedNode {
     /// Waits until so many requests are parked, by asking the API itself.
     func parks(_ count: UInt64) async throws {
-        for _ in 0..<10_000 {
-            let me: SelfBody = try ask("GET /self").decoded()
-            if me.queues["http-parked"] == count { return }
+        try eventually("\(count) parked requests") {
+            try ask("GET /self").decoded(SelfBody.self).queues["http-parked"] == count
         }
-        throw RawConnection.Failure(what: "never were \(count) requests parked")
     }
 }
 

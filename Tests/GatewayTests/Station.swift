@@ -7,14 +7,15 @@ import HTTPServer
 import Logging
 import Reactor
 import Synchronization
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Journal
 @testable import Memberlist
 
-/// A node with its gateway, and perhaps an application.
+/// A node with its gateway, and perhaps an application; both end with the test.
 struct Station {
     let node: Node
     let gateway: Gateway
@@ -26,22 +27,19 @@ struct Station {
         gateway gatewaySettings: GatewaySettings = GatewaySettings(version: "9.8.7"),
         keys: [[UInt8]] = [],
         join: [String] = [],
-        port: UInt16 = 0,
+        port: UInt16? = nil,
         lanes: Bool = true,
         serf: Bool = false,
         suspicionMult: Int = 3,
         journal: JournalStore? = nil
     ) async throws -> Station {
-        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let logger = Logger.silent
         let proxy = try ProxyService(proxySettings, of: name)
-        var settings = NodeSettings(name: name)
-        settings.bindAddress = "127.0.0.1"
-        settings.bindPort = port
-        settings.profile = .local
+        var settings = NodeSettings.forTest(name)
+        if let port { settings.bindPort = port }
         // A second is the rule there, and little on a machine that is busy.
-        settings.profile.tcpTimeout = .seconds(120)
+        settings.profile.tcpTimeout = .waitLimit
         settings.profile.suspicionMult = suspicionMult
-        settings.label = TestLabel.bytes
         settings.keys = keys
         settings.lanes = lanes
         if serf {
@@ -69,15 +67,16 @@ struct Station {
         }
         settings.acknowledgesMessages = feed.acknowledgesMessages
         settings.acceptedBefore = { feed.accepted(of: $0) }
-        let node = try await Node.start(settings, logger: logger)
+        let node = try await Node.forTest(settings)
         var gatewaySettings = gatewaySettings
-        gatewaySettings.listen = .tcp(host: "127.0.0.1", port: 0)
+        gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         let gateway = try Gateway.start(
             gatewaySettings,
             node: node,
             parts,
             logger: logger
         )
+        TestScope.atEnd { await gateway.shutdown(grace: .zero) }
         let served = ServedNode(
             node: ScriptedNode(),
             address: gateway.address,
@@ -93,8 +92,8 @@ struct Station {
     }
 
     /// Waits until it knows a member of that name, in that state if one is named.
-    func sees(_ name: String, as state: Member.State? = nil) {
-        eventually {
+    func sees(_ name: String, as state: Member.State? = nil) throws {
+        try eventually("\(node.snapshot.localName) to see \(name)") {
             guard let member = node.snapshot.member(named: name) else { return false }
             return state == nil || member.state == state
         }
@@ -115,13 +114,9 @@ final class DataFolder {
     let path: String
 
     init() throws {
-        let folder = FileManager.default.temporaryDirectory
-            .appending(path: "pingd-data-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: false)
+        let folder = try Temporary.folder()
         path = folder.path()
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
 
     func open(_ change: (inout JournalLimits) -> Void = { _ in }) throws -> JournalStore {
         var limits = JournalLimits()

@@ -2,13 +2,13 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Bodies that a lenient reader would take, or choke on (RFC 8259): each is 400, and says where.
-@Suite(.threadPool) struct StrictBodyTests {
+@Suite(.scoped) struct StrictBodyTests {
     /// A body, the member that is wrong or the byte where it goes wrong, and why.
     struct Case: CustomTestStringConvertible, Sendable {
         let testDescription: String

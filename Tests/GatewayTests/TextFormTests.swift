@@ -3,13 +3,13 @@
 import Foundation
 import GatewayAPI
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Base64, timestamps, ids, patterns and metadata as text.
-@Suite(.threadPool) struct TextFormTests {
+@Suite(.scoped) struct TextFormTests {
     @Test(arguments: [
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="),
         ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy"),

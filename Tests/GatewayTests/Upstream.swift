@@ -5,6 +5,7 @@ import HTTPClient
 import HTTPServer
 import Logging
 import Synchronization
+import TestSupport
 
 @testable import Gateway
 @testable import Memberlist
@@ -37,14 +38,15 @@ final class Upstream: Sendable {
         let box = Box()
         var router = Router()
         add(to: &router, box)
-        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: 0))
+        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next()))
         // However slowly a test sends, under a sanitizer too.
         (settings.limits.bodyTime, settings.limits.bodyProgress) = (.seconds(900), .seconds(900))
         let server = try Server.start(
             settings,
             router: router,
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
+        TestScope.atEnd { await server.shutdown(grace: .zero) }
         return Upstream(server, box)
     }
 

@@ -5,7 +5,7 @@ import GatewayAPI
 import Messaging
 import Serf
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -13,7 +13,7 @@ import Wire
 @testable import Memberlist
 
 /// `POST /events/{name}`, and what members hear of it.
-@Suite(.threadPool) struct UserEventTests {
+@Suite(.scoped) struct UserEventTests {
     private static let lanes = #"{"pingd":{"v":1}}"#
 
     /// The events that a node has told its readers, from the first one on.
@@ -128,7 +128,7 @@ import Wire
         let first = try await Station.start("node1")
         let second = try await Station.start("node2", join: [first.node.boundAddress])
         for (station, name) in [(first, "node2"), (second, "node1")] {
-            station.sees(name, as: .alive)
+            try station.sees(name, as: .alive)
         }
         for number in 0..<50 { _ = try Self.send("e\(number)", by: first.served) }
         for station in [first, second] {
@@ -138,7 +138,6 @@ import Wire
         }
         _ = try Self.send("back", by: second.served)
         #expect(try Self.events(51, of: first.served).last?.from == "node2")
-        for station in [first, second] { await station.stop() }
     }
 
     @Test func `every member of a Serf cluster gets an event once, with its time`() async throws {
@@ -148,8 +147,8 @@ import Wire
             join: [first.node.boundAddress],
             serf: true
         )
-        first.sees("node2", as: .alive)
-        second.sees("node1", as: .alive)
+        try first.sees("node2", as: .alive)
+        try second.sees("node1", as: .alive)
         let results = try ["a", "b"].map { try Self.send($0, "x", by: first.served) }
         #expect(results.map(\.members) == [1, 1])
         for station in [first, second] {
@@ -165,7 +164,6 @@ import Wire
             let payload = [UInt8](repeating: 1, count: bytes)
             #expect(try first.served.ask("POST /events/deploy", body: payload).status == status)
         }
-        for station in [first, second] { await station.stop() }
     }
 
     @Test(arguments: [

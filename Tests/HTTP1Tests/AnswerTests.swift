@@ -2,11 +2,11 @@
 
 import Determinism
 import HTTP1
-import TestThreads
+import TestSupport
 import Testing
 
 /// The bytes of responses.
-@Suite(.threadPool) struct AnswerTests {
+@Suite(.scoped) struct AnswerTests {
     private func output(_ request: String, _ answer: ServerResponse) -> String {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         _ = Array(request.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// The bytes of requests, and the deadlines, limits and ends of responses.
-@Suite(.threadPool) struct ClientConnectionTests {
+@Suite(.scoped) struct ClientConnectionTests {
     private static let small = "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na"
 
     private static func post(_ length: ClientRequest.Length) -> ClientRequest {

@@ -2,11 +2,11 @@
 
 import Determinism
 import HTTP1
-import TestThreads
+import TestSupport
 import Testing
 
 /// All responses of `ResponseCase`, with their bytes split in different ways.
-@Suite(.threadPool) struct ClientVectorTests {
+@Suite(.scoped) struct ClientVectorTests {
     private func record(of pieces: [ArraySlice<UInt8>], _ vector: ResponseCase) -> [String] {
         var exchange = ClientExchange(vector.request)
         for piece in pieces { exchange.receive(piece) }

@@ -2,13 +2,13 @@
 
 import Determinism
 import HTTPVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Pipelining, back-pressure, half-closed connections, and shutdown.
-@Suite(.threadPool) struct FlowTests {
+@Suite(.scoped) struct FlowTests {
     private let request = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
     @Test func `a hundred pipelined requests get the answers that single ones get`() {

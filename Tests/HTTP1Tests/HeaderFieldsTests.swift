@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
-@Suite(.threadPool) struct HeaderFieldsTests {
+@Suite(.scoped) struct HeaderFieldsTests {
     @Test func `names are compared without case and values come in order`() {
         var fields: HeaderFields = ["Accept": "a", "X": "1"]
         fields.append("accept", "b")
@@ -40,7 +40,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct HTTPDateTests {
+@Suite(.scoped) struct HTTPDateTests {
     @Test(arguments: [
         (0, "Thu, 01 Jan 1970 00:00:00 GMT"),
         (784_111_777, "Sun, 06 Nov 1994 08:49:37 GMT"),
@@ -56,7 +56,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct CharacterTableTests {
+@Suite(.scoped) struct CharacterTableTests {
     private static let alphanumeric =
         "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 

@@ -3,11 +3,11 @@
 import Determinism
 import HTTP1
 import HTTPVectors
-import TestThreads
+import TestSupport
 import Testing
 
 /// Heads that are repeated byte for byte.
-@Suite(.threadPool) struct KnownHeadTests {
+@Suite(.scoped) struct KnownHeadTests {
     private func head(_ text: String) throws -> RequestHead {
         var conversation = Conversation()
         conversation.receive(text)

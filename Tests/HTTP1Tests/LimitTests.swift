@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
-import TestThreads
+import TestSupport
 import Testing
 
 /// Requests at a limit and one above it, whole and byte by byte.
-@Suite(.threadPool) struct LimitTests {
+@Suite(.scoped) struct LimitTests {
     /// The transcript, which must be the same whole and byte by byte.
     private func transcript(
         _ text: String,

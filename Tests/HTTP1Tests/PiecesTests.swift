@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Requests whose body the driver gets in pieces, and responses that begin before its end.
-@Suite(.threadPool) struct PiecesTests {
+@Suite(.scoped) struct PiecesTests {
     /// A connection that has received the head of `request`, whose body is read in pieces.
     private struct Piecewise: ~Copyable {
         var connection: ServerConnection

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Messages that one node relays to another.
-@Suite(.threadPool) struct RelayTests {
+@Suite(.scoped) struct RelayTests {
     private static let request = RelayedRequest(
         .other("PURGE"),
         "/a%2Fb?c=%FF",

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Responses whose content is sent in pieces.
-@Suite(.threadPool) struct StreamingTests {
+@Suite(.scoped) struct StreamingTests {
     private static let head =
         "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nDate: Sun, 06 Nov 1994 08:49:37 GMT"
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Deadlines, in virtual time.
-@Suite(.threadPool) struct TimeTests {
+@Suite(.scoped) struct TimeTests {
     private let head = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
     private let bodyHead = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n"
 

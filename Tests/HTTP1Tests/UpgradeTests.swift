@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTP1
 
 /// Connections that go over to another protocol, on both sides.
-@Suite(.threadPool) struct UpgradeTests {
+@Suite(.scoped) struct UpgradeTests {
     private static let request = """
         GET /chat HTTP/1.1\r\nHost: a\r\nConnection: keep-alive, Upgrade\r\nUpgrade: echo\r\n\r\n
         """

@@ -3,11 +3,11 @@
 import Determinism
 import HTTP1
 import HTTPVectors
-import TestThreads
+import TestSupport
 import Testing
 
 /// All cases of the vectors, with their bytes split in different ways.
-@Suite(.threadPool) struct VectorTests {
+@Suite(.scoped) struct VectorTests {
     @Test func `the vectors are there`() {
         #expect(Vector.all.count > 250)
         #expect(Set(Vector.all.map(\.description)).count == Vector.all.count)

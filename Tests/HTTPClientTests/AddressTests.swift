@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTPClient
 
 /// The addresses of upstreams, and the errors for invalid ones.
-@Suite(.threadPool) struct AddressTests {
+@Suite(.scoped) struct AddressTests {
     @Test(arguments: [
         ("http://127.0.0.1:3000", UpstreamAddress.tcp(host: "127.0.0.1", port: 3000)),
         ("http://127.0.0.1:3000/", .tcp(host: "127.0.0.1", port: 3000)),

@@ -4,6 +4,7 @@ import Glibc
 import HTTP1
 import HTTPClient
 import Synchronization
+import TestSupport
 import Testing
 
 /// One request of a test, with its events.
@@ -81,7 +82,7 @@ final class Asked: Sendable {
 
     /// Waits for the end, and returns the failure; `nil` for a complete response.
     func failure() async throws -> UpstreamError? {
-        try await eventually { self.isOver }
+        try eventually { self.isOver }
         guard case .failed(let error) = all.last else { return nil }
         return error
     }
@@ -102,22 +103,6 @@ final class Asked: Sendable {
             default: false
             }
         }
-    }
-}
-
-/// Checks `condition` every millisecond until it holds, for at most 2 minutes.
-func eventually(
-    sourceLocation: SourceLocation = #_sourceLocation,
-    _ condition: () -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(120)
-    while !condition() {
-        try #require(
-            ContinuousClock.now < deadline,
-            "it did not happen within 2 minutes",
-            sourceLocation: sourceLocation
-        )
-        _ = poll(nil, 0, 1)
     }
 }
 

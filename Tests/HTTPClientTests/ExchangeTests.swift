@@ -4,11 +4,11 @@ import Foundation
 import HTTP1
 import HTTPClient
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Successful requests over real sockets.
-@Suite(.threadPool) struct ExchangeTests {
+@Suite(.scoped) struct ExchangeTests {
     private static let short = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nX-A: b\r\n\r\nhi"
 
     @Test func `a request goes out with the upstream's Host, and its response comes back`()
@@ -19,13 +19,12 @@ import Testing
             let head = try peer.head()
             heads.withLock { $0.append(head) }
             try peer.send(Self.short)
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/a?b")
             try await asked.ends()
-            let host = server.address.dropFirst("http://".count)
+            let host = server.url.dropFirst("http://".count)
             #expect(heads.withLock { $0 } == ["GET /a?b HTTP/1.1\r\nHost: \(host)\r\n\r\n"])
             let fields: HeaderFields = ["Content-Length": "2", "X-A": "b"]
             #expect(
@@ -34,7 +33,7 @@ import Testing
                     .end(trailers: [:]),
                 ]
             )
-            try await eventually { client.statistics.completed == 1 }
+            try eventually { client.statistics.completed == 1 }
         }
     }
 
@@ -45,8 +44,7 @@ import Testing
                 try peer.send("HTTP/1.1 200 OK\r\nContent-Length: \(target.count)\r\n\r\n\(target)")
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             for index in 0..<20 {
                 let asked = Asked(client, get: "/\(index)")
                 try await asked.ends()
@@ -69,10 +67,9 @@ import Testing
                 try peer.send("\r\n")
             }
             try peer.send("0\r\n" + trailers.map { "\($0)!\r\n" }.joined() + "\r\n")
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let request = ClientRequest(.post, "/", fields: [:], length: .chunked)
             let asked = Asked(client, request)
             let content = Pattern.bytes(400_000)
@@ -99,17 +96,16 @@ import Testing
                 sum.withLock { sum in for byte in piece { sum = sum &* 31 &+ Int(byte) } }
             }
             try peer.send(Self.short)
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let request = ClientRequest(.put, "/", fields: [:], length: .known(total))
             let asked = Asked(client, request)
             let content = Pattern.bytes(total)
             for start in stride(from: 0, to: total, by: 60_000) {
                 let window = UpstreamSettings.writeWindow
                 let end = min(total, start + 60_000)
-                try await eventually { end - asked.taken <= window || asked.isOver }
+                try eventually { end - asked.taken <= window || asked.isOver }
                 try asked.exchange.write(Array(content[start..<end]))
             }
             try asked.exchange.finish()
@@ -130,12 +126,11 @@ import Testing
             try peer.send("HTTP/1.1 200 OK\r\n\(length)\r\n")
             try peer.send(content)
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let request = ClientRequest(.get, "/", fields: [:])
             let asked = Asked(client, request, consumes: false)
-            let window = UpstreamSettings(try UpstreamAddress(server.address)).window
-            try await eventually { asked.contentCount >= window }
+            let window = UpstreamSettings(try UpstreamAddress(server.url)).window
+            try eventually { asked.contentCount >= window }
             // Events that were on their way would arrive before the end of another request.
             try await Asked(client, get: "/").ends()
             #expect(asked.contentCount < window + 256 * 1_024)
@@ -144,7 +139,7 @@ import Testing
                 let count = asked.contentCount - consumed
                 if count > 0 { try asked.exchange.consume(count) }
                 consumed += count
-                try await eventually { asked.contentCount > consumed || asked.isOver }
+                try eventually { asked.contentCount > consumed || asked.isOver }
             }
             try await asked.ends()
             #expect(asked.content == content)
@@ -159,14 +154,13 @@ import Testing
             try peer.send("HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 200 OK\r\n")
             try peer.send("Content-Length: 3\r\n\r\n")
             try peer.send(body)
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let fields: HeaderFields = ["Expect": "100-continue"]
             let request = ClientRequest(.post, "/", fields: fields, length: .known(3))
             let asked = Asked(client, request)
-            try await eventually { asked.all == [.interim(HTTPStatus(100), [:])] }
+            try eventually { asked.all == [.interim(HTTPStatus(100), [:])] }
             try asked.exchange.write(Array("abc".utf8))
             try await asked.ends()
             #expect(asked.text == "abc")
@@ -182,8 +176,7 @@ import Testing
                 try peer.send("HTTP/1.1 \(status)\r\nContent-Length: 1000\r\n\r\n")
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             for method in [HTTPMethod.head, .get, .head] {
                 let asked = Asked(client, ClientRequest(method, "/", fields: [:]))
                 try await asked.ends()
@@ -194,15 +187,12 @@ import Testing
     }
 
     @Test func `a unix socket is spoken to as well`() async throws {
-        let folder = FileManager.default.temporaryDirectory
-        let path = folder.appending(path: "up-\(UInt32.random(in: .min ... .max))").path
-        defer { unlink(path) }
+        let path = Temporary.path()
         let server = try ScriptedServer(unixPath: path) { peer, _ in
             let head = try peer.head()
             try peer.send("HTTP/1.1 200 OK\r\n\r\n\(head.split(separator: "\r\n")[1])")
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/")
             try await asked.ends()
             #expect(asked.text == "Host: localhost")
@@ -210,9 +200,7 @@ import Testing
     }
 
     @Test func `a unix socket whose queue is full is waited for`() async throws {
-        let folder = FileManager.default.temporaryDirectory
-        let path = folder.appending(path: "up-\(UInt32.random(in: .min ... .max))").path
-        defer { unlink(path) }
+        let path = Temporary.path()
         let gate = DispatchSemaphore(value: 0)
         let server = try ScriptedServer(unixPath: path, backlog: 0, gate: gate) { peer, _ in
             while true {
@@ -220,10 +208,9 @@ import Testing
                 try peer.send(Self.short)
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let all = (0..<20).map { Asked(client, get: "/\($0)") }
-            try await eventually { client.statistics.waiting > 0 }
+            try eventually { client.statistics.waiting > 0 }
             gate.signal()
             for asked in all { try await asked.ends() }
             #expect(client.statistics.connectFailures == 0)
@@ -235,8 +222,7 @@ import Testing
             _ = try peer.head()
             try peer.send(Self.short)
         }
-        defer { server.stop() }
-        let address = server.address.replacing("127.0.0.1", with: "localhost")
+        let address = server.url.replacing("127.0.0.1", with: "localhost")
         try await withClient(of: address) { client in
             let asked = Asked(client, get: "/")
             try await asked.ends()
@@ -251,14 +237,13 @@ import Testing
                 try peer.send("HTTP/1.1 200 OK\r\nContent-Length: \(target.count)\r\n\r\n\(target)")
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = (0..<1_000).map { Asked(client, get: "/\($0)") }
             for (index, asked) in asked.enumerated() {
                 try await asked.ends()
                 #expect(asked.text == "/\(index)")
             }
-            try await eventually { client.statistics.completed == 1_000 }
+            try eventually { client.statistics.completed == 1_000 }
         }
     }
 
@@ -274,8 +259,7 @@ import Testing
                 try peer.send(Self.short)
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address, { $0.connections = 4 }) { client in
+        try await withClient(of: server.url, { $0.connections = 4 }) { client in
             let asked = (0..<200).map { Asked(client, get: "/\($0)") }
             for asked in asked { try await asked.ends() }
             #expect(most.load(ordering: .relaxed) <= 4)

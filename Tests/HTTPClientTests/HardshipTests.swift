@@ -5,11 +5,11 @@ import HTTP1
 import HTTPClient
 import Reactor
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Upstreams that are unreachable, slow, broken or hostile, and cancelled requests.
-@Suite(.threadPool) struct HardshipTests {
+@Suite(.scoped) struct HardshipTests {
     private static let short = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi"
 
     /// Closes the first connection when its second request arrives.
@@ -17,21 +17,20 @@ import Testing
         try ScriptedServer { peer, connection in
             _ = try peer.head()
             try peer.send(Self.short)
-            if connection > 0 { return try peer.drain() }
+            if connection > 0 { return try peer.skipUntilClose() }
             _ = try peer.head()
         }
     }
 
     @Test func `a request that finds its old connection closed is sent once more`() async throws {
         let server = try staleServer()
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             try await Asked(client, get: "/1").ends()
             let asked = Asked(client, get: "/2")
             try await asked.ends()
             #expect(asked.text == "hi")
             #expect(server.connections == 2)
-            try await eventually { client.statistics.retried == 1 }
+            try eventually { client.statistics.retried == 1 }
         }
     }
 
@@ -40,8 +39,7 @@ import Testing
         method: HTTPMethod
     ) async throws {
         let server = try staleServer()
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             try await Asked(client, get: "/1").ends()
             let length: ClientRequest.Length = method == .put ? .known(1) : .none
             let asked = Asked(client, ClientRequest(method, "/", fields: [:], length: length))
@@ -53,8 +51,7 @@ import Testing
 
     @Test func `a new connection that closes without an answer is not tried again`() async throws {
         let server = try ScriptedServer { peer, _ in _ = try peer.head() }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             try await Asked(client, get: "/").ends(with: .closed)
             #expect(server.connections == 1)
         }
@@ -63,16 +60,16 @@ import Testing
     @Test func `an upstream that is not there is said to be`() async throws {
         let server = try ScriptedServer { _, _ in }
         server.stop()
-        try await eventually {
+        try eventually {
             guard let socket = try? StreamSocket.connecting(to: Self.loopback(server)) else {
                 return true
             }
             return (try? socket.write([0], from: 0)) == nil
         }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let failure = try await Asked(client, get: "/").failure()
             #expect(failure == .unreachable("Connection refused"))
-            try await eventually { client.statistics.connectFailures == 1 }
+            try eventually { client.statistics.connectFailures == 1 }
         }
         try await withClient(of: "unix:/nowhere/app.sock") { client in
             let failure = try await Asked(client, get: "/").failure()
@@ -81,8 +78,7 @@ import Testing
     }
 
     private static func loopback(_ server: ScriptedServer) -> SocketAddress {
-        let port = server.address.split(separator: ":").last.flatMap { UInt16($0) } ?? 0
-        return .ipv4(address: 0x7F00_0001, port: port)
+        .ipv4(address: 0x7F00_0001, port: server.listener.port)
     }
 
     @Test func `a name that nobody knows is said to be`() async throws {
@@ -96,8 +92,6 @@ import Testing
 
     @Test func `a connection that is not made in time is given up`() async throws {
         // The queue of the listener is full, so that the system answers no further connection.
-        let server = try ScriptedServer(backlog: 0) { _, _ in }
-        server.stop()
         var full = try ListeningSocket.bind(to: .ipv4(address: 0x7F00_0001, port: 0), backlog: 0)
         let address = full.address
         let first = try StreamSocket.connecting(to: address)
@@ -118,11 +112,10 @@ import Testing
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
             try peer.send("HTTP/1.1 200")
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
         try await withClient(
-            of: server.address,
+            of: server.url,
             { $0.limits.headTime = .milliseconds(50) },
             { client in
                 let failure = try await Asked(client, get: "/").failure()
@@ -138,8 +131,7 @@ import Testing
             let start = field.hasPrefix("T") ? "a\r\n" : ""
             try peer.send("HTTP/1.1 200 OK\r\n\(field)\r\n\r\n\(start)abcd")
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/")
             try await asked.ends(with: .closed)
             #expect(asked.text == "abcd")
@@ -151,15 +143,14 @@ import Testing
             _ = try peer.head()
             try peer.send("HTTP/1.1 413 Content Too Large\r\nContent-Length: 3\r\n\r\nbig")
             peer.endSending()
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let request = ClientRequest(.post, "/", fields: [:], length: .known(1 << 40))
             let asked = Asked(client, request)
             var written = 0
             while !asked.isOver {
-                try await eventually {
+                try eventually {
                     written - asked.taken <= UpstreamSettings.writeWindow - 50_000 || asked.isOver
                 }
                 try asked.exchange.write([UInt8](repeating: 1, count: 50_000))
@@ -168,7 +159,7 @@ import Testing
             try await asked.ends()
             #expect(asked.status == 413)
             #expect(asked.text == "big")
-            try await eventually { client.statistics.open == 0 }
+            try eventually { client.statistics.open == 0 }
         }
     }
 
@@ -191,14 +182,13 @@ import Testing
             let piece = String(repeating: again, count: 1_000)
             while true { try peer.send(piece) }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             guard case .malformed(let fault) = try await Asked(client, get: "/").failure() else {
                 Issue.record("it was taken")
                 return
             }
             #expect(fault.reason == reason)
-            try await eventually { client.statistics.open == 0 }
+            try eventually { client.statistics.open == 0 }
         }
     }
 
@@ -209,19 +199,18 @@ import Testing
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
             try peer.send("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc")
-            try peer.drain()
+            try peer.skipUntilClose()
             hasEnded.store(true, ordering: .releasing)
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/")
-            try await eventually { asked.text == "abc" }
+            try eventually { asked.text == "abc" }
             try asked.exchange.cancel()
             try asked.exchange.write([1])
             try asked.exchange.finish()
-            try await eventually { hasEnded.load(ordering: .acquiring) }
+            try eventually { hasEnded.load(ordering: .acquiring) }
             #expect(!asked.isOver)
-            try await eventually { client.statistics.open == 0 }
+            try eventually { client.statistics.open == 0 }
         }
     }
 
@@ -230,14 +219,13 @@ import Testing
     {
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
         let narrow: (inout UpstreamSettings) -> Void = {
             $0.connections = 1
             $0.waiting = 1
         }
-        try await withClient(of: server.address, narrow) { client in
+        try await withClient(of: server.url, narrow) { client in
             let first = Asked(client, get: "/1")
             let second = Asked(client, get: "/2")
             let third = Asked(client, get: "/3")
@@ -247,23 +235,22 @@ import Testing
             try await Asked(client, get: "/5").ends(with: .overloaded)
             // Closing the cancelled connection makes room for the next.
             try first.exchange.cancel()
-            try await eventually { server.connections == 2 }
+            try eventually { server.connections == 2 }
             #expect(!fourth.isOver)
-            try await eventually { client.statistics.overloaded == 2 }
+            try eventually { client.statistics.overloaded == 2 }
         }
     }
 
     @Test func `one that waits too long for a connection is refused`() async throws {
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
         let narrow: (inout UpstreamSettings) -> Void = {
             $0.connections = 1
             $0.waitingTime = .milliseconds(50)
         }
-        try await withClient(of: server.address, narrow) { client in
+        try await withClient(of: server.url, narrow) { client in
             let first = Asked(client, get: "/1")
             try await Asked(client, get: "/2").ends(with: .overloaded)
             #expect(!first.isOver)
@@ -273,10 +260,10 @@ import Testing
     @Test func `a writer that heeds no window loses its request`() async throws {
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
-            _ = poll(nil, 0, 30_000)
+            // Reads nothing more, until the test ends.
+            try peer.socket.wait(for: POLLHUP)
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let request = ClientRequest(.post, "/", fields: [:], length: .chunked)
             let asked = Asked(client, request)
             // More than the sockets hold if the peer reads nothing.
@@ -289,8 +276,7 @@ import Testing
 
     @Test func `what cannot be sent is refused before it is`() async throws {
         let server = try ScriptedServer { _, _ in }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/ HTTP/1.1\r\nEvil: 1\r\n\r\n")
             try await asked.ends(with: .invalidRequest)
             #expect(server.connections == 0)
@@ -301,15 +287,14 @@ import Testing
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
             try peer.send(Self.short)
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
         try await withClient(
-            of: server.address,
+            of: server.url,
             { $0.limits.idle = .milliseconds(20) },
             { client in
                 try await Asked(client, get: "/").ends()
-                try await eventually { client.statistics.open == 0 }
+                try eventually { client.statistics.open == 0 }
             }
         )
     }
@@ -317,12 +302,11 @@ import Testing
     @Test func `a client that stops fails what is under way and takes nothing more`() async throws {
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()
-            try peer.drain()
+            try peer.skipUntilClose()
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, get: "/")
-            try await eventually { server.connections == 1 }
+            try eventually { server.connections == 1 }
             client.stop()
             try await asked.ends(with: .stopped)
             try await Asked(client, get: "/").ends(with: .stopped)

@@ -1,68 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
 import HTTP1
 import HTTPClient
-import TestThreads
+import TestSupport
 import Testing
 
 /// Real servers: nginx, and those of Go's and Python's standard libraries.
-@Suite(.threadPool, .serialized) struct RealServerTests {
-    /// A running server with its own folder.
-    private final class RealServer {
-        let address: String
-        let folder: URL
-        private let program: RunningProgram
-
-        init(_ folder: URL, _ program: RunningProgram, port: UInt16) {
-            self.folder = folder
-            self.program = program
-            address = "http://127.0.0.1:\(port)"
-        }
-
-        deinit { try? FileManager.default.removeItem(at: folder) }
-
-        static func makeFolder() throws -> URL {
-            let folder = FileManager.default.temporaryDirectory
-                .appending(path: "upstream-\(UInt64.random(in: .min ... .max))")
-            try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-            return folder
-        }
-    }
-
-    /// Skips tests whose server is not installed, unless `PINGD_REQUIRE_PEERS` makes them fail.
-    private static func has(_ program: String) -> Bool {
-        ProcessInfo.processInfo.environment["PINGD_REQUIRE_PEERS"] == "1" || path(program) != nil
-    }
-
-    private static func path(_ program: String) -> String? {
-        let path = (ProcessInfo.processInfo.environment["PATH"] ?? "") + ":/usr/sbin"
-        return path.split(separator: ":").map { "\($0)/\(program)" }
-            .first { FileManager.default.isExecutableFile(atPath: $0) }
-    }
-
+@Suite(.scoped, .whenAsked, .serialized) struct RealServerTests {
     private static let content = Pattern.bytes(1_000_000)
 
     // MARK: nginx
 
-    /// A free port on loopback.
-    private static func freePort() throws -> UInt16 {
-        for _ in 0..<200 {
-            let port = UInt16.random(in: 20_000..<32_000)
-            let server = try? ScriptedServer(port: port) { _, _ in }
-            guard let server else { continue }
-            server.stop()
-            return port
-        }
-        struct NoPort: Error {}
-        throw NoPort()
-    }
-
-    private static func nginx() async throws -> RealServer {
-        let folder = try RealServer.makeFolder()
-        let port = try freePort()
+    private static func nginx() async throws -> String {
+        let folder = try Temporary.folder()
+        let port = TestPort.next()
         try Data(content).write(to: folder.appending(path: "large"))
         let base = folder.path
         let configuration = """
@@ -85,31 +38,27 @@ import Testing
             """
         let file = folder.appending(path: "conf")
         try Data(configuration.utf8).write(to: file)
-        let path = try #require(Self.path("nginx"))
-        let program = try BuiltProgram(path: path).start(
+        try TestProgram(installed: "nginx").start(
             ["-p", base, "-c", file.path, "-e", "\(base)/log"]
         )
-        let server = RealServer(folder, program, port: port)
+        let server = "http://127.0.0.1:\(port)"
         try await answers(server, "/large")
         return server
     }
 
     /// Waits until the server answers.
-    private static func answers(_ server: RealServer, _ target: String) async throws {
-        try await withClient(of: server.address) { client in
-            for _ in 0..<3_000 {
-                let request = ClientRequest(.head, target, fields: [:])
-                if try await Asked(client, request).failure() == nil { return }
-                _ = poll(nil, 0, 10)
+    private static func answers(_ server: String, _ target: String) async throws {
+        try await withClient(of: server) { client in
+            try await eventually("\(server) to answer") {
+                try await Asked(client, ClientRequest(.head, target, fields: [:])).failure() == nil
             }
-            Issue.record("\(server.address) does not answer")
         }
     }
 
-    @Test(.enabled(if: has("nginx")))
+    @Test(.enabled(if: TestRun.has("nginx")))
     func `nginx is understood`() async throws {
         let server = try await Self.nginx()
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server) { client in
             for target in ["/large", "/inner", "/chunks"] {
                 let asked = Asked(client, get: target)
                 try await asked.ends()
@@ -138,10 +87,10 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: has("nginx")))
+    @Test(.enabled(if: TestRun.has("nginx")))
     func `nginx refuses a body before it has come`() async throws {
         let server = try await Self.nginx()
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server) { client in
             let length = ClientRequest.Length.known(1 << 30)
             let asked = Asked(client, ClientRequest(.post, "/upload", fields: [:], length: length))
             try asked.exchange.write([UInt8](repeating: 1, count: 1_000))
@@ -152,29 +101,25 @@ import Testing
 
     // MARK: Go
 
-    private static func go() async throws -> RealServer {
-        let folder = try RealServer.makeFolder()
-        let source = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../Interop/goupstream/main.go").standardized.path
-        let path = try #require(Self.path("go"))
+    private static func go() async throws -> String {
+        let folder = try Temporary.folder()
+        let source = Repository.file("Tests/Interop/goupstream/main.go").path
         let program = folder.appending(path: "goupstream").path
-        let built = try BuiltProgram(path: path).run(
+        let built = try TestProgram(installed: "go").run(
             ["build", "-o", program, source],
-            environment: ProcessInfo.processInfo.environment.merging(
-                ["GO111MODULE": "off", "GOPROXY": "off"]
-            ) { _, own in own }
+            environment: ["GO111MODULE": "off", "GOPROXY": "off"]
         )
         #expect(built.status == 0, "\(built.errors)")
-        let running = try BuiltProgram(path: program).start([])
+        let running = try TestProgram(path: program).start([])
         let line = try #require(running.output.wait(for: "open"))
         let port = try #require(UInt16(line.split(separator: " ")[1]))
-        return RealServer(folder, running, port: port)
+        return "http://127.0.0.1:\(port)"
     }
 
-    @Test(.enabled(if: has("go")))
+    @Test(.enabled(if: TestRun.has("go")))
     func `a server in Go is understood`() async throws {
         let server = try await Self.go()
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server) { client in
             let content = Array(Self.content[..<400_000])
             let chunked = Asked(
                 client,
@@ -195,7 +140,7 @@ import Testing
             let fields: HeaderFields = ["Expect": "100-continue"]
             let known = ClientRequest(.put, "/echo?length=3", fields: fields, length: .known(3))
             let expecting = Asked(client, known)
-            try await eventually { !expecting.all.isEmpty }
+            try eventually { !expecting.all.isEmpty }
             #expect(expecting.all.first == .interim(HTTPStatus(100), [:]))
             try expecting.exchange.write(Array("abc".utf8))
             try await expecting.ends()
@@ -221,21 +166,19 @@ import Testing
 
     // MARK: Python
 
-    @Test(.enabled(if: has("python3")))
+    @Test(.enabled(if: TestRun.has("python3")))
     func `a server in Python is understood, which speaks HTTP 1.0`() async throws {
-        let folder = try RealServer.makeFolder()
+        let folder = try Temporary.folder()
         try Data(Self.content).write(to: folder.appending(path: "large"))
-        let path = try #require(Self.path("python3"))
-        let port = try Self.freePort()
-        let program = try BuiltProgram(path: path).start(
+        let port = TestPort.next()
+        try TestProgram(installed: "python3").start(
             [
                 "-m", "http.server", "\(port)", "--bind", "127.0.0.1", "--directory", folder.path,
-            ],
-            environment: ProcessInfo.processInfo.environment
+            ]
         )
-        let server = RealServer(folder, program, port: port)
+        let server = "http://127.0.0.1:\(port)"
         try await Self.answers(server, "/")
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server) { client in
             for _ in 0..<5 {
                 let asked = Asked(client, get: "/large")
                 try await asked.ends()

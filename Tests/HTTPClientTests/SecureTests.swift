@@ -6,11 +6,11 @@ import HTTPClient
 import HTTPServer
 import Logging
 import TLS
-import TestThreads
+import TestSupport
 import Testing
 
 /// Upstreams that speak TLS.
-@Suite(.threadPool) struct SecureTests {
+@Suite(.scoped) struct SecureTests {
     private static let authority = Result { try CertificateAuthority(name: "test", days: 2) }
 
     private static let large = Pattern.bytes(1_000_000)
@@ -27,7 +27,7 @@ import Testing
     ) async throws {
         let own = try Self.authority.get()
         let text = try own.issue("app", hosts: "DNS:localhost", days: 2)
-        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: 0))
+        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next()))
         settings.identity = try ServerIdentity(
             ServerFiles(certificate: file(text)),
             at: Int64(time(nil))
@@ -38,7 +38,7 @@ import Testing
         let server = try Server.start(
             settings,
             router: router,
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         let port = server.boundAddress.split(separator: ":").last ?? ""
         let trust = try ServerTrust(file((authority ?? own).certificate))

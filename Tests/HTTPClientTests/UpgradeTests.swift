@@ -2,11 +2,11 @@
 
 import HTTP1
 import HTTPClient
-import TestThreads
+import TestSupport
 import Testing
 
 /// Requests whose connection goes over to another protocol.
-@Suite(.threadPool) struct UpgradeTests {
+@Suite(.scoped) struct UpgradeTests {
     private static let request = ClientRequest(.get, "/chat", fields: ["Upgrade": "echo"])
 
     @Test func `an upstream reads the end of the client's bytes, and has its own read`()
@@ -24,10 +24,9 @@ import Testing
             while let byte = try? peer.bytes(1) { seen += byte }
             try peer.send(seen.reversed())
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             let asked = Asked(client, Self.request)
-            try await eventually { asked.text == "hello " }
+            try eventually { asked.text == "hello " }
             #expect(asked.status == 101)
             try asked.exchange.write(Array("abc".utf8))
             try asked.exchange.write(Array("def".utf8))
@@ -35,7 +34,7 @@ import Testing
             try await asked.ends()
             #expect(asked.text == "hello fedcba")
             #expect(asked.taken == 6)
-            try await eventually { client.statistics.open == 0 }
+            try eventually { client.statistics.open == 0 }
         }
     }
 
@@ -46,8 +45,7 @@ import Testing
                 try peer.send("HTTP/1.1 426 Upgrade Required\r\nContent-Length: 2\r\n\r\nno")
             }
         }
-        defer { server.stop() }
-        try await withClient(of: server.address) { client in
+        try await withClient(of: server.url) { client in
             for _ in 0..<2 {
                 let asked = Asked(client, Self.request)
                 try await asked.ends()

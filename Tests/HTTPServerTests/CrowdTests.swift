@@ -5,11 +5,11 @@ import HTTP1
 import HTTPServer
 import Logging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Many requests that wait on the same topic.
-@Suite(.threadPool) struct CrowdTests {
+@Suite(.scoped) struct CrowdTests {
     /// Enough requests for several turns of the loop.
     private static let crowd = 300
 
@@ -73,9 +73,9 @@ import Testing
     private func withServer(_ body: (Server, Looks) async throws -> Void) async throws {
         let looks = Looks()
         let server = try Server.start(
-            ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
+            ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next())),
             router: Self.router(looks),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         do {
             try await body(server, looks)
@@ -91,12 +91,12 @@ import Testing
         path: String
     ) async throws {
         try await withServer { server, looks in
-            let clients = try (0..<Self.crowd).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<Self.crowd).map { _ in try TestConnection(server.boundAddress) }
             for client in clients { try client.send("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n") }
-            try await eventually {
+            try eventually {
                 server.statistics.streams + server.statistics.parked == Self.crowd
             }
-            let other = try Client(server.boundAddress)
+            let other = try TestConnection(server.boundAddress)
             try other.send("GET /hello HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try other.response().body == "hello")
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
@@ -108,7 +108,7 @@ import Testing
             #expect(try other.response().body == "hello")
             let before = looks.before.load(ordering: .sequentiallyConsistent)
             #expect(before >= 1 && before <= Self.crowd / 4, "\(before) looks")
-            try await eventually {
+            try eventually {
                 looks.count.load(ordering: .sequentiallyConsistent) == Self.crowd
             }
         }
@@ -116,15 +116,15 @@ import Testing
 
     @Test func `a wake while a round is under way brings everybody another look`() async throws {
         try await withServer { server, looks in
-            let clients = try (0..<Self.crowd).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<Self.crowd).map { _ in try TestConnection(server.boundAddress) }
             for client in clients { try client.send("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n") }
-            try await eventually { server.statistics.streams == Self.crowd }
+            try eventually { server.statistics.streams == Self.crowd }
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
             server.wake(Topic(1))
             looks.waitForTheFirst()
             for _ in 0..<10 { server.wake(Topic(1)) }
             looks.process()
-            try await eventually {
+            try eventually {
                 looks.count.load(ordering: .sequentiallyConsistent) == 2 * Self.crowd
             }
             // All wakes during a round cause one further round.
@@ -135,17 +135,17 @@ import Testing
 
     @Test func `a stream without end takes the turns of nobody else`() async throws {
         try await withServer { server, looks in
-            let flood = try Client(server.boundAddress)
+            let flood = try TestConnection(server.boundAddress)
             try flood.send("GET /flood HTTP/1.1\r\nHost: a\r\n\r\n")
             let reader = Task.detached { try? flood.skipUntilClose() }
-            let waiting = try Client(server.boundAddress)
+            let waiting = try TestConnection(server.boundAddress)
             try waiting.send("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.streams == 2 }
+            try eventually { server.statistics.streams == 2 }
             looks.process()
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
             for number in 1...20 {
                 server.wake(Topic(1))
-                try await eventually {
+                try eventually {
                     looks.count.load(ordering: .sequentiallyConsistent) >= number
                 }
             }

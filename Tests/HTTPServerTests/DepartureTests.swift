@@ -4,11 +4,11 @@ import Dispatch
 import HTTP1
 import HTTPServer
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Clients that leave before they have their response.
-@Suite(.threadPool) struct DepartureTests {
+@Suite(.scoped) struct DepartureTests {
     private let parked = "GET /parked HTTP/1.1\r\nHost: a\r\n\r\n"
     private let later = "GET /later HTTP/1.1\r\nHost: a\r\n\r\n"
     private let handed = "GET /handed HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -18,11 +18,11 @@ import Testing
         endsOnlySending: Bool
     ) async throws {
         try await withServer { server, _ in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(parked)
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             if endsOnlySending { client?.endSending() } else { client = nil }
-            try await eventually {
+            try eventually {
                 server.statistics.parked == 0 && server.statistics.connectionsOpen == 0
             }
         }
@@ -30,11 +30,11 @@ import Testing
 
     @Test func `it ends also behind more pipelined requests than are read ahead`() async throws {
         try await withServer { server, _ in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(String(repeating: parked, count: 3_000))
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             client = nil
-            try await eventually { server.statistics.connectionsOpen == 0 }
+            try eventually { server.statistics.connectionsOpen == 0 }
         }
     }
 
@@ -42,7 +42,7 @@ import Testing
         try await withServer {
             $0.limits.halfClosed = .seconds(60)
         } _: { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later + parked)
             client.endSending()
             let responder = try await stage.nextResponder()
@@ -59,13 +59,13 @@ import Testing
         try await withServer {
             $0.limits.halfClosed = .milliseconds(50)
         } _: { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later)
             client.endSending()
             let responder = try await stage.nextResponder()
             #expect(try client.restUntilClose() == "")
             responder.complete { Stage.handedOut(by: stage) }
-            try await eventually { stage.lost.withLock { $0 } == 1 }
+            try eventually { stage.lost.withLock { $0 } == 1 }
         }
     }
 
@@ -73,13 +73,13 @@ import Testing
         try await withServer { server, stage in
             stage.say("yours")
             for count in 1...2 {
-                var client: Client? = try Client(server.boundAddress)
+                var client: TestConnection? = try TestConnection(server.boundAddress)
                 for _ in 0..<count {
                     try client?.send(handed)
                     #expect(try client?.response().body == "yours")
                 }
                 client = nil
-                try await eventually { server.statistics.connectionsOpen == 0 }
+                try eventually { server.statistics.connectionsOpen == 0 }
             }
             #expect(stage.lost.withLock { $0 } == 0)
         }
@@ -87,12 +87,12 @@ import Testing
 
     @Test func `what was sent to a client that had just left is taken back`() async throws {
         try await withServer { server, stage in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(handed)
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             // Two jobs hold up the loop. The wake follows the second one in the same turn, in which
             // the loop does not look at its sockets any more.
-            let others = try (0..<2).map { _ in try Client(server.boundAddress) }
+            let others = try (0..<2).map { _ in try TestConnection(server.boundAddress) }
             for other in others { try other.send(later) }
             let responders = [try await stage.nextResponder(), try await stage.nextResponder()]
             let began = Mutex(0)
@@ -104,18 +104,18 @@ import Testing
                     return text("done")
                 }
                 // The second job must not run in the same turn as the first.
-                try await eventually { began.withLock { $0 } == 1 }
+                try eventually { began.withLock { $0 } == 1 }
             }
             stage.say("yours")
             server.wake()
             goOn.signal()
-            try await eventually { began.withLock { $0 } == 2 }
+            try eventually { began.withLock { $0 } == 2 }
             // If the response met the end of the client's stream on its way, the server could get
             // the client's reset first. After a reset a response counts as delivered.
-            try await client?.deliverEnd()
+            try client?.deliverEnd()
             client = nil
             goOn.signal()
-            try await eventually { stage.lost.withLock { $0 } == 1 }
+            try eventually { stage.lost.withLock { $0 } == 1 }
             for other in others { #expect(try other.response().body == "done") }
         }
     }

@@ -3,21 +3,21 @@
 import Determinism
 import Glibc
 import Logging
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTPServer
 
 /// What clients notice when a server ends.
-@Suite(.threadPool) struct EndingTests {
+@Suite(.scoped) struct EndingTests {
     private let hello = "GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n"
     private let later = "GET /later HTTP/1.1\r\nHost: a\r\n\r\n"
 
     private func start(_ stage: Stage = Stage()) throws -> Server {
         try Server.start(
-            ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
+            ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next())),
             router: testRouter(stage),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
     }
 
@@ -25,12 +25,12 @@ import Testing
         async throws
     {
         let server = try start()
-        let client = try Client(server.boundAddress)
+        let client = try TestConnection(server.boundAddress)
         try client.send(hello)
         #expect(try client.response().fields["connection"] == nil)
         server.closeAfterResponses()
         await server.turned()
-        for client in [client, try Client(server.boundAddress)] {
+        for client in [client, try TestConnection(server.boundAddress)] {
             try client.send(hello)
             #expect(try client.response().fields["connection"] == "close")
             #expect(try client.restUntilClose() == "")
@@ -42,7 +42,7 @@ import Testing
         let server = try start()
         // Some may not have been accepted yet; the first has had a response, and the last sends its
         // request when the server ends.
-        var clients = try (0..<100).map { _ in try Client(server.boundAddress) }
+        var clients = try (0..<100).map { _ in try TestConnection(server.boundAddress) }
         try clients[0].send(hello)
         #expect(try clients[0].response().status == 200)
         for client in clients.dropLast() { try client.send(hello) }
@@ -58,7 +58,7 @@ import Testing
     {
         let stage = Stage()
         let server = try start(stage)
-        let client = try Client(server.boundAddress)
+        let client = try TestConnection(server.boundAddress)
         try client.send(later)
         _ = try await stage.nextResponder()
         await server.shutdown(grace: .milliseconds(50))
@@ -88,22 +88,20 @@ import Testing
 
     @Test func `a passed socket keeps its connections for the next process`() async throws {
         let stage = Stage()
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        defer { close(descriptor) }
-        try #require(listen(descriptor, 64) == 0)
+        let listener = try TestSocket(listeningAt: TestPort.address())
         func serve() throws -> Server {
             try Server.start(
-                ServerSettings(address: .passed(descriptor)),
+                ServerSettings(address: .passed(listener.descriptor)),
                 router: testRouter(stage),
-                logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+                logger: .silent
             )
         }
         let first = try serve()
-        let open = try Client(first.boundAddress)
+        let open = try TestConnection(first.boundAddress)
         try open.send(later)
         let responder = try await stage.nextResponder()
         await first.handOver()
-        let waiting = try Client(first.boundAddress)
+        let waiting = try TestConnection(first.boundAddress)
         try waiting.send(hello)
         responder.complete { text("done") }
         #expect(try open.response().body == "done")

@@ -3,18 +3,18 @@
 import Foundation
 import HTTP1
 import HTTPServer
-import TestThreads
+import TestSupport
 import Testing
 
 /// Clients that are slow, many, greedy or rude.
-@Suite(.threadPool) struct HardshipTests {
+@Suite(.scoped) struct HardshipTests {
     private let hello = "GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n"
 
     @Test func `a client that sends nothing is closed in time`() async throws {
         try await withServer {
             $0.limits.idle = .milliseconds(50)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             #expect(try client.restUntilClose() == "")
         }
     }
@@ -23,7 +23,7 @@ import Testing
         try await withServer {
             $0.limits.headTime = .milliseconds(50)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET / HT")
             #expect(try client.response().status == 408)
             #expect(try client.restUntilClose() == "")
@@ -35,7 +35,7 @@ import Testing
         try await withServer {
             $0.limits.bodyProgress = .milliseconds(50)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let length = hello.utf8.count
             try client.send("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: \(length)\r\n\r\n")
             #expect(try client.response().status == 408)
@@ -49,7 +49,7 @@ import Testing
         try await withServer {
             $0.limits.bodyProgress = .milliseconds(50)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhe")
             #expect(try client.response().status == 408)
             #expect(try client.restUntilClose() == "")
@@ -60,10 +60,10 @@ import Testing
         try await withServer {
             $0.limits.writeStall = .milliseconds(100)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let requests = String(repeating: "GET /large HTTP/1.1\r\nHost: a\r\n\r\n", count: 50)
             try client.send(requests)
-            try await eventually { server.statistics.writeStalls == 1 }
+            try eventually { server.statistics.writeStalls == 1 }
             #expect(server.statistics.requests < 50)
         }
     }
@@ -72,12 +72,12 @@ import Testing
         async throws
     {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let requests = Array(
                 String(repeating: "GET /large HTTP/1.1\r\nHost: a\r\n\r\n", count: 60).utf8
             )
             try client.send(requests)
-            let other = try Client(server.boundAddress)
+            let other = try TestConnection(server.boundAddress)
             try other.send(hello)
             #expect(try other.response().status == 200)
             for _ in 0..<60 { #expect(try client.response().body.utf8.count == 1_000_000) }
@@ -90,13 +90,13 @@ import Testing
         let room = try roomForDescriptors(2_200)
         try #require(room, "the hard limit of descriptors is too low for this test")
         try await withServer { server, _ in
-            let idle = try (0..<1_000).map { _ in try Client(server.boundAddress) }
-            let client = try Client(server.boundAddress)
+            let idle = try (0..<1_000).map { _ in try TestConnection(server.boundAddress) }
+            let client = try TestConnection(server.boundAddress)
             for _ in 0..<20 {
                 try client.send(hello)
                 #expect(try client.response().status == 200)
             }
-            try await eventually { server.statistics.connectionsOpen == 1_001 }
+            try eventually { server.statistics.connectionsOpen == 1_001 }
             withExtendedLifetime(idle) {}
         }
     }
@@ -105,13 +105,13 @@ import Testing
         try await withServer {
             $0.connections = 2
         } _: { server, _ in
-            let first = try Client(server.boundAddress)
-            let second = try Client(server.boundAddress)
+            let first = try TestConnection(server.boundAddress)
+            let second = try TestConnection(server.boundAddress)
             try first.send(hello)
             try second.send(hello)
             #expect(try first.response().status == 200)
             #expect(try second.response().status == 200)
-            let third = try Client(server.boundAddress)
+            let third = try TestConnection(server.boundAddress)
             #expect(try third.response().status == 503)
             #expect(try third.restUntilClose() == "")
             try first.send(hello)
@@ -127,17 +127,17 @@ import Testing
             $0.connectionsPerAddress = 2
             $0.threads = 2
         } _: { server, _ in
-            let clients = try (0..<2).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<2).map { _ in try TestConnection(server.boundAddress) }
             for client in clients {
                 try client.send(hello)
                 #expect(try client.response().status == 200)
             }
-            let third = try Client(server.boundAddress)
+            let third = try TestConnection(server.boundAddress)
             let refusal = try third.response()
             #expect(refusal.status == 503)
             #expect(refusal.body.hasPrefix("Your address already has 2 connections"))
             #expect(try third.restUntilClose() == "")
-            let other = try Client(server.boundAddress, source: 2)
+            let other = try TestConnection(server.boundAddress, from: "127.0.0.2")
             for client in clients + [other] {
                 try client.send(hello)
                 #expect(try client.response().status == 200)
@@ -152,11 +152,11 @@ import Testing
             $0.connectionsPerAddress = 1
         } _: { server, _ in
             for _ in 0..<20 {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 try client.send("GET /hello/x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
                 #expect(try client.response().status == 200)
                 #expect(try client.restUntilClose() == "")
-                try await eventually { server.statistics.connectionsOpen == 0 }
+                try eventually { server.statistics.connectionsOpen == 0 }
             }
             #expect(server.statistics.connectionsRefusedForAddress == 0)
         }
@@ -167,11 +167,11 @@ import Testing
             $0.connections = 1
         } _: { server, _ in
             for _ in 0..<20 {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 try client.send("GET /hello/x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
                 #expect(try client.response().status == 200)
                 #expect(try client.restUntilClose() == "")
-                try await eventually { server.statistics.connectionsOpen == 0 }
+                try eventually { server.statistics.connectionsOpen == 0 }
             }
         }
     }
@@ -181,7 +181,7 @@ import Testing
             $0.limits.bodyBytes = 1_000
         } _: { server, _ in
             for head in ["Content-Length: 50000000", "Transfer-Encoding: chunked"] {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 try client.send("POST /echo HTTP/1.1\r\nHost: a\r\n\(head)\r\n\r\n")
                 if head.hasPrefix("T") { try client.send("1000000\r\n") }
                 // Sends its whole body before it reads the response.
@@ -194,7 +194,7 @@ import Testing
 
     @Test func `a client that has ended its side is answered`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(hello + hello)
             client.endSending()
             #expect(try client.response().status == 200)
@@ -207,7 +207,7 @@ import Testing
         try await withServer {
             $0.limits.halfClosed = .seconds(60)
         } _: { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /later HTTP/1.1\r\nHost: a\r\n\r\n")
             client.endSending()
             let responder = try await stage.nextResponder()
@@ -220,14 +220,14 @@ import Testing
     @Test func `connections that come and go leave nothing behind`() async throws {
         try await withServer { server, _ in
             for number in 0..<300 {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 switch number % 3 {
                 case 0: break
                 case 1: try client.send("GET / HT")
                 default: try client.send(hello)
                 }
             }
-            try await eventually {
+            try eventually {
                 let statistics = server.statistics
                 return statistics.connectionsAccepted == 300 && statistics.connectionsOpen == 0
             }

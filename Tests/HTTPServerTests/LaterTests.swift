@@ -3,17 +3,17 @@
 import Dispatch
 import HTTPServer
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Responses that are sent later.
-@Suite(.threadPool) struct LaterTests {
+@Suite(.scoped) struct LaterTests {
     private let later = "GET /later HTTP/1.1\r\nHost: a\r\n\r\n"
     private let parked = "GET /parked HTTP/1.1\r\nHost: a\r\n\r\n"
 
     @Test func `another thread answers`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later)
             let responder = try await stage.nextResponder()
             DispatchQueue.global().async {
@@ -28,7 +28,7 @@ import Testing
 
     @Test func `a later answer may be a stream, once`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later)
             let responder = try await stage.nextResponder()
             let stream = ResponseStream(on: Topic(4), from: 0) { place, content, occasion in
@@ -40,7 +40,7 @@ import Testing
             responder.begin(text("0\n"), stream)
             responder.begin(text("too many"), stream)
             responder.complete { text("too many") }
-            try client.skipHead()
+            try client.head()
             #expect(try client.content(2) == "0\n1\n")
             server.wake(Topic(4))
             #expect(try client.content(1) == "2\n")
@@ -50,7 +50,7 @@ import Testing
 
     @Test func `requests pipelined behind a later answer wait for it`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later + "GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n")
             let responder = try await stage.nextResponder()
             responder.complete { text("first") }
@@ -61,7 +61,7 @@ import Testing
 
     @Test func `a later answer that nobody gives comes from its deadline`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /never HTTP/1.1\r\nHost: a\r\n\r\n")
             let response = try client.response()
             #expect(response.status == 504)
@@ -71,12 +71,12 @@ import Testing
 
     @Test func `an answer for a client that has gone is ignored`() async throws {
         try await withServer { server, stage in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(later)
             let responder = try await stage.nextResponder()
             client = nil
             responder.complete { text("nobody hears this") }
-            let other = try Client(server.boundAddress)
+            let other = try TestConnection(server.boundAddress)
             try other.send("GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try other.response().status == 200)
         }
@@ -88,7 +88,7 @@ import Testing
     ) async throws {
         try await withServer { server, stage in
             let watched = "GET /watched HTTP/1.1\r\nHost: a\r\n\r\n"
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(watched)
             try await stage.nextResponder().complete { text("in time") }
             #expect(try client?.response().body == "in time")
@@ -96,7 +96,7 @@ import Testing
             let responder = try await stage.nextResponder()
             #expect(stage.gone.withLock { $0 } == 0)
             if endsOnlySending { client?.endSending() } else { client = nil }
-            try await eventually { server.statistics.connectionsOpen == 0 }
+            try eventually { server.statistics.connectionsOpen == 0 }
             responder.complete { text("nobody hears this") }
             await server.turned()
             #expect(stage.gone.withLock { $0 } == 1)
@@ -105,7 +105,7 @@ import Testing
 
     @Test func `an answer for the request before does not answer this one`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later)
             let first = try await stage.nextResponder()
             first.complete { text("one") }
@@ -122,9 +122,9 @@ import Testing
         try await withServer {
             $0.threads = threads
         } _: { server, stage in
-            let clients = try (0..<50).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<50).map { _ in try TestConnection(server.boundAddress) }
             for client in clients { try client.send(parked) }
-            try await eventually { server.statistics.parked == 50 }
+            try eventually { server.statistics.parked == 50 }
             stage.say("go")
             server.wake()
             for client in clients { #expect(try client.response().body == "go") }
@@ -134,9 +134,9 @@ import Testing
 
     @Test func `a wake-up that changes nothing leaves them parked`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(parked)
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             for _ in 0..<1_000 { server.wake() }
             stage.say("now")
             server.wake()
@@ -147,7 +147,7 @@ import Testing
     @Test func `what happened before the request was parked is not missed`() async throws {
         try await withServer { server, stage in
             stage.say("already")
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(parked)
             #expect(try client.response().body == "already")
         }
@@ -155,7 +155,7 @@ import Testing
 
     @Test func `a parked request is answered at its deadline`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /parked?ms=50 HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try client.response().body == "nothing")
         }
@@ -163,13 +163,13 @@ import Testing
 
     @Test func `a client that goes away while parked is forgotten`() async throws {
         try await withServer { server, stage in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send(parked)
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             client = nil
             stage.say("late")
             server.wake()
-            try await eventually {
+            try eventually {
                 server.statistics.parked == 0 && server.statistics.connectionsOpen == 0
             }
         }
@@ -177,7 +177,7 @@ import Testing
 
     @Test func `a server has turned when every loop has`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(later)
             let responder = try await stage.nextResponder()
             let release = DispatchSemaphore(value: 0)

@@ -3,18 +3,18 @@
 import Foundation
 import HTTPServer
 import Logging
-import TestThreads
+import TestSupport
 import Testing
 
 /// The start and the end of a server.
-@Suite(.threadPool) struct LifeTests {
+@Suite(.scoped) struct LifeTests {
     private let hello = "GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n"
 
     private func start(_ address: ListenAddress) throws(ServerStartError) -> Server {
         try Server.start(
             ServerSettings(address: address),
             router: testRouter(Stage()),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
     }
 
@@ -42,7 +42,7 @@ import Testing
                 _ = try Server.start(
                     settings,
                     router: testRouter(Stage()),
-                    logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+                    logger: .silent
                 )
             }
         }
@@ -61,7 +61,7 @@ import Testing
         try await withServer {
             $0.threads = 3
         } _: { server, _ in
-            let clients = try (0..<60).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<60).map { _ in try TestConnection(server.boundAddress) }
             for client in clients { try client.send(hello) }
             for client in clients { #expect(try client.response().body == "hello x") }
         }
@@ -79,7 +79,7 @@ import Testing
             #expect(server.boundAddress == "unix:\(path)")
             let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions]
             #expect(mode as? Int == 0o600)
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(hello)
             #expect(try client.response().body == "hello x")
         }
@@ -90,7 +90,7 @@ import Testing
         try await withServer(.unix(path: temporaryPath())) {
             $0.threads = 2
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(hello)
             #expect(try client.response().status == 200)
         }
@@ -102,7 +102,7 @@ import Testing
             #expect(throws: ServerStartError.unixPathOccupied(path)) {
                 _ = try start(.unix(path: path))
             }
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(hello)
             #expect(try client.response().status == 200)
         }
@@ -122,7 +122,7 @@ import Testing
         try #require(result == 0)
         close(socket)
         try await withServer(.unix(path: path)) { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(hello)
             #expect(try client.response().status == 200)
         }
@@ -150,26 +150,26 @@ import Testing
     {
         let stage = Stage()
         let server = try Server.start(
-            ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
+            ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next())),
             router: testRouter(stage),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
-        let idle = try Client(server.boundAddress)
+        let idle = try TestConnection(server.boundAddress)
         try idle.send(hello)
         #expect(try idle.response().status == 200)
-        let parked = try Client(server.boundAddress)
+        let parked = try TestConnection(server.boundAddress)
         try parked.send("GET /parked HTTP/1.1\r\nHost: a\r\n\r\n")
-        let busy = try Client(server.boundAddress)
+        let busy = try TestConnection(server.boundAddress)
         try busy.send("GET /later HTTP/1.1\r\nHost: a\r\n\r\n")
         let responder = try await stage.nextResponder()
-        try await eventually { server.statistics.parked == 1 }
+        try eventually { server.statistics.parked == 1 }
 
         server.beginShutdown(grace: .seconds(60))
         #expect(try idle.restUntilClose() == "")
         let answer = try parked.response()
         #expect(answer.body == "nothing")
         #expect(answer.fields["connection"] == "close")
-        #expect(throws: Client.Failure.self) { _ = try Client(server.boundAddress) }
+        #expect(throws: TestSocket.Failure.self) { _ = try TestConnection(server.boundAddress) }
         responder.complete { text("done") }
         #expect(try busy.response().body == "done")
         #expect(try busy.restUntilClose() == "")

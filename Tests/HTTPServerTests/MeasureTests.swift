@@ -2,13 +2,13 @@
 
 import Determinism
 import HTTP1
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import HTTPServer
 
 /// The numbers of requests, latencies and bytes.
-@Suite(.threadPool) struct MeasureTests {
+@Suite(.scoped) struct MeasureTests {
     private static func kind(
         _ route: String,
         _ method: String,
@@ -89,11 +89,11 @@ import Testing
     }
 
     @Test func `a server counts by pattern, on all its threads`() async throws {
-        try await withServer(.tcp(host: "127.0.0.1", port: 0), { $0.threads = 3 }) {
+        try await withServer(.tcp(host: "127.0.0.1", port: TestPort.next()), { $0.threads = 3 }) {
             server,
             stage in
             for number in 0..<12 {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 let get = "GET /hello/\(number) HTTP/1.1\r\nHost: a\r\n\r\n"
                 // The second and the third request are in `RecentHeads`.
                 for _ in 0..<3 {
@@ -125,14 +125,14 @@ import Testing
 
     @Test func `a client that goes away before its answer is in flight no more`() async throws {
         try await withServer { server, _ in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             // Without reading this response, closing the socket resets the connection at once.
             try client?.send("GET /hello/a HTTP/1.1\r\nHost: a\r\n\r\n")
             try client?.send("GET /parked HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.parked == 1 }
+            try eventually { server.statistics.parked == 1 }
             #expect(await server.measured().inFlight == 1)
             client = nil
-            try await eventually { server.statistics.connectionsOpen == 0 }
+            try eventually { server.statistics.connectionsOpen == 0 }
             let measured = await server.measured()
             #expect(measured.inFlight == 0)
             #expect(measured.requests == [Self.kind("/hello/{name}", "GET", 200): 1])
@@ -141,7 +141,7 @@ import Testing
 
     @Test func `bytes are those on the sockets`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let request = "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nabcd"
             try client.send(request)
             #expect(try client.response().body == "abcd")

@@ -5,13 +5,13 @@ import HTTP1
 import HTTPServer
 import Reactor
 import TLS
-import TestThreads
+import TestSupport
 import Testing
 
 /// A server that speaks TLS, and clients that do it well, badly or not at all.
 ///
 /// `SocketVectorTests` run every case of HTTP over TLS, too.
-@Suite(.threadPool) struct SecureServerTests {
+@Suite(.scoped) struct SecureServerTests {
     private let hello = "GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n"
 
     private func withSecureServer(
@@ -29,17 +29,17 @@ import Testing
     }
 
     private func isEmpty(_ server: Server) async throws {
-        try await eventually { server.statistics.connectionsOpen == 0 }
+        try eventually { server.statistics.connectionsOpen == 0 }
     }
 
     @Test func `large and many responses arrive whole, also at a client that reads late`()
         async throws
     {
         try await withSecureServer { server, trust in
-            let client = try Client(server.boundAddress, trust: trust)
+            let client = try TestConnection(server.boundAddress, trust: trust)
             let requests = String(repeating: "GET /large HTTP/1.1\r\nHost: a\r\n\r\n", count: 20)
             try client.send(requests + hello)
-            let other = try Client(server.boundAddress, trust: trust)
+            let other = try TestConnection(server.boundAddress, trust: trust)
             try other.send(hello)
             #expect(try other.response().status == 200)
             for _ in 0..<20 { #expect(try client.response().body.utf8.count == 1_000_000) }
@@ -49,7 +49,7 @@ import Testing
 
     @Test func `a large body arrives whole`() async throws {
         try await withSecureServer { server, trust in
-            let client = try Client(server.boundAddress, trust: trust)
+            let client = try TestConnection(server.boundAddress, trust: trust)
             let body = String(repeating: "0123456789", count: 90_000)
             let length = body.utf8.count
             let head = "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: \(length)\r\n\r\n"
@@ -63,7 +63,7 @@ import Testing
     @Test func `a client that speaks plain HTTP is told to use https`() async throws {
         try await withSecureServer { server, _ in
             for request in [hello, "DELETE / HTTP/1.1\r\nHost: a\r\n\r\n", "options"] {
-                let client = try Client(server.boundAddress)
+                let client = try TestConnection(server.boundAddress)
                 try client.send(request)
                 let response = try client.response()
                 #expect(response.status == 400)
@@ -84,7 +84,7 @@ import Testing
                 _ = try Relay(to: server.boundAddress, trust).pass(hello, atMost: limit)
             }
             try await isEmpty(server)
-            let client = try Client(server.boundAddress, trust: trust)
+            let client = try TestConnection(server.boundAddress, trust: trust)
             try client.send(hello)
             #expect(try client.response().status == 200)
         }
@@ -115,7 +115,7 @@ import Testing
         try await withSecureServer {
             $0.limits.headTime = .milliseconds(50)
         } _: { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             #expect(try client.restUntilClose() == "")
             #expect(server.statistics.handshakeFailures == 1)
         }
@@ -125,10 +125,10 @@ import Testing
         try await withSecureServer {
             $0.connections = 1
         } _: { server, trust in
-            let first = try Client(server.boundAddress, trust: trust)
+            let first = try TestConnection(server.boundAddress, trust: trust)
             try first.send(hello)
             #expect(try first.response().status == 200)
-            let second = try Client(server.boundAddress, trust: trust)
+            let second = try TestConnection(server.boundAddress, trust: trust)
             #expect(try second.response().status == 503)
             #expect(try second.restUntilClose() == "")
         }
@@ -142,7 +142,7 @@ import Testing
                 for _ in 0..<8 {
                     group.addTask {
                         for _ in 0..<25 {
-                            let client = try Client(server.boundAddress, trust: trust)
+                            let client = try TestConnection(server.boundAddress, trust: trust)
                             try client.send(hello)
                             #expect(try client.response().status == 200)
                         }
@@ -156,10 +156,10 @@ import Testing
 
     @Test func `a new certificate counts for new connections, and cuts off none`() async throws {
         try await withSecureServer { server, trust in
-            let open = try Client(server.boundAddress, trust: trust)
+            let open = try TestConnection(server.boundAddress, trust: trust)
             #expect(open.serverName == "server")
             server.replaceIdentity(with: try TestCertificates.identity("renewed"))
-            #expect(try Client(server.boundAddress, trust: trust).serverName == "renewed")
+            #expect(try TestConnection(server.boundAddress, trust: trust).serverName == "renewed")
             try open.send(hello)
             #expect(try open.response().status == 200)
         }
@@ -172,11 +172,11 @@ import Testing
         try await withServer {
             $0.identity = identity
         } _: { server, _ in
-            let client = try Client(server.boundAddress, trust: TestCertificates.trust())
+            let client = try TestConnection(server.boundAddress, trust: TestCertificates.trust())
             // With TLS 1.3 the client learns of the refusal when it reads.
             try? client.send(hello)
             #expect(throws: (any Error).self) { try client.response() }
-            try await eventually { server.statistics.handshakeFailures == 1 }
+            try eventually { server.statistics.handshakeFailures == 1 }
             #expect(server.statistics.requests == 0)
             try await isEmpty(server)
         }
@@ -186,7 +186,7 @@ import Testing
 /// Stands between a TLS client and a server, and decides which bytes of the client get through.
 private final class Relay {
     private let ends: [Int32]
-    private let server: Client
+    private let server: TestConnection
     private let tls: TLSStream
 
     init(to address: String, _ trust: ServerTrust) throws {
@@ -194,7 +194,7 @@ private final class Relay {
         try #require(socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0, &ends) == 0)
         for end in ends { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
         self.ends = ends
-        server = try Client(address)
+        server = try TestConnection(address)
         tls = try trust.connect(on: ends[0], to: "localhost")
     }
 
@@ -240,6 +240,7 @@ private final class Relay {
             }
             if taken == 0 {
                 let answer = try server.receive()
+                try #require(!answer.isEmpty, "the server has closed the connection")
                 _ = answer.withUnsafeBytes { send(ends[1], $0.baseAddress, $0.count, 0) }
             }
         }

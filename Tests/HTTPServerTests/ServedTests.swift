@@ -3,14 +3,14 @@
 import HTTP1
 import HTTPServer
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Requests over real loopback sockets.
-@Suite(.threadPool) struct ServedTests {
+@Suite(.scoped) struct ServedTests {
     @Test func `a connection is kept alive over several requests`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             for name in ["one", "two", "three"] {
                 try client.send("GET /hello/\(name) HTTP/1.1\r\nHost: a\r\n\r\n")
                 let response = try client.response()
@@ -27,7 +27,7 @@ import Testing
 
     @Test func `a head that comes again is answered anew`() async throws {
         try await withServer { server, stage in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let request = "GET /parked?ms=1 HTTP/1.1\r\nHost: a\r\n\r\n"
             try client.send(request)
             #expect(try client.response().body == "nothing")
@@ -47,7 +47,7 @@ import Testing
 
     @Test func `a hundred pipelined requests are answered in order`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let requests = (0..<100).map { "GET /hello/\($0) HTTP/1.1\r\nHost: a\r\n\r\n" }
             try client.send(requests.joined())
             for number in 0..<100 {
@@ -58,7 +58,7 @@ import Testing
 
     @Test func `a body arrives by length and in chunks`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello")
             #expect(try client.response().body == "hello")
             try client.send(
@@ -71,7 +71,7 @@ import Testing
 
     @Test func `a body of many reads arrives whole, and what stands behind it`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let body = String(repeating: "0123456789", count: 100_000)
             let length = "Content-Length: \(body.utf8.count)\r\n\r\n"
             try client.send("POST /echo HTTP/1.1\r\nHost: a\r\n" + length + body)
@@ -85,7 +85,7 @@ import Testing
         async throws
     {
         try await withServer { server, _ in
-            let clients = try (0..<100).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<100).map { _ in try TestConnection(server.boundAddress) }
             for client in clients {
                 try client.send("GET /hello/x HTTP/1.1\r\nHost: a\r\n\r\n")
                 client.endSending()
@@ -99,7 +99,7 @@ import Testing
 
     @Test func `a body is asked for with 100 Continue`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(
                 "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n"
                     + "Expect: 100-continue\r\n\r\n"
@@ -112,7 +112,7 @@ import Testing
 
     @Test func `a body that nobody wants is not asked for`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send(
                 "POST /nowhere HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n"
                     + "Expect: 100-continue\r\n\r\n"
@@ -125,7 +125,7 @@ import Testing
 
     @Test func `an unread body is never the next request`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             let smuggled = "GET /hello/smuggled HTTP/1.1\r\nHost: a\r\n\r\n"
             for path in ["/nowhere", "/hello/x", "/secret"] {
                 try client.send(
@@ -145,7 +145,7 @@ import Testing
 
     @Test func `HEAD has the fields of GET and no content`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("HEAD /hello/you HTTP/1.1\r\nHost: a\r\n\r\n")
             let head = try client.response(toHead: true)
             #expect(head.fields["content-length"] == "9")
@@ -160,7 +160,7 @@ import Testing
 
     @Test func `OPTIONS names the methods of a path and of the server`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("OPTIONS /echo HTTP/1.1\r\nHost: a\r\n\r\n")
             let path = try client.response()
             #expect(path.status == 204)
@@ -174,7 +174,7 @@ import Testing
 
     @Test func `an id is echoed when it is fit, and made when not`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /hello/x HTTP/1.1\r\nHost: a\r\nX-Request-Id: abc-1\r\n\r\n")
             #expect(try client.response().fields["x-request-id"] == "abc-1")
             let long = String(repeating: "x", count: 129)
@@ -187,8 +187,8 @@ import Testing
 
     @Test func `an encoded slash, NUL or line end plays no tricks`() async throws {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
-            func get(_ path: String) throws -> Client.Received {
+            let client = try TestConnection(server.boundAddress)
+            func get(_ path: String) throws -> TestResponse {
                 try client.send("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n")
                 return try client.response()
             }
@@ -209,7 +209,7 @@ import Testing
         async throws
     {
         try await withServer { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\n\r\nGET /hello/x")
             #expect(try client.response().status == 404)
             let response = try client.response()

@@ -5,13 +5,13 @@ import HTTPServer
 import HTTPVectors
 import Logging
 import TLS
-import TestThreads
+import TestSupport
 import Testing
 
 /// All cases of the vectors over a real socket.
 ///
 /// The client must see the same statuses as `VectorTests`, and the same state of the connection.
-@Suite(.threadPool) struct SocketVectorTests {
+@Suite(.scoped) struct SocketVectorTests {
     /// Has a route for each request of the cases without a result of their own, except `OPTIONS *`.
     private static let router: Router = {
         var router = Router()
@@ -31,12 +31,12 @@ import Testing
     func `every case is answered over a socket as the machine answers it`(
         isSecure: Bool
     ) async throws {
-        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: 0))
+        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next()))
         if isSecure { settings.identity = try TestCertificates.identity() }
         let server = try Server.start(
             settings,
             router: Self.router,
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         do {
             let trust = isSecure ? try TestCertificates.trust() : nil
@@ -49,7 +49,7 @@ import Testing
     }
 
     private func check(_ vector: Vector, at address: String, _ trust: ServerTrust?) throws {
-        let client = try Client(address, trust: trust)
+        let client = try TestConnection(address, trust: trust)
         try client.send(vector.request)
         var toHead = vector.toHead[...]
         for status in vector.statuses {

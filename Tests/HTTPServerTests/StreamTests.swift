@@ -4,11 +4,11 @@ import HTTP1
 import HTTPServer
 import Logging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Streamed responses over real sockets.
-@Suite(.threadPool) struct StreamTests {
+@Suite(.scoped) struct StreamTests {
     /// The lines that streams send, by their place; the oldest lines are dropped.
     fileprivate final class Tape: Sendable {
         struct State: Sendable {
@@ -42,12 +42,12 @@ import Testing
             )
         }
         router.on(.get, "/hello", for: .read) { _, _ in .now(text("hello")) }
-        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: 0))
+        var settings = ServerSettings(address: .tcp(host: "127.0.0.1", port: TestPort.next()))
         change(&settings)
         let server = try Server.start(
             settings,
             router: router,
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         do {
             try await body(server, tape)
@@ -63,11 +63,11 @@ import Testing
         try await withTape {
             $0.threads = threads
         } _: { server, tape in
-            let clients = try (0..<20).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<20).map { _ in try TestConnection(server.boundAddress) }
             tape.tell(["a", "b"])
             for client in clients { try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n") }
             for client in clients {
-                try client.skipHead()
+                try client.head()
                 #expect(try client.content(2) == "a\nb\n")
             }
             #expect(server.statistics.streams == 20)
@@ -85,7 +85,7 @@ import Testing
     @Test func `a client of HTTP 1.0 reads until the server closes`() async throws {
         try await withTape { server, tape in
             tape.tell(["a", "end"])
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.0\r\n\r\n")
             let all = try client.restUntilClose()
             #expect(all.hasSuffix("\r\n\r\na\nend\n"))
@@ -95,9 +95,9 @@ import Testing
 
     @Test func `a source that ends closes the connection in order`() async throws {
         try await withTape { server, tape in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.streams == 1 }
+            try eventually { server.statistics.streams == 1 }
             tape.tell(["end"])
             server.wake(Topic(1))
             let all = try client.restUntilClose()
@@ -108,7 +108,7 @@ import Testing
 
     @Test func `HEAD opens no stream, and the connection goes on`() async throws {
         try await withTape { server, _ in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("HEAD /tape HTTP/1.1\r\nHost: a\r\n\r\n")
             let head = try client.response(toHead: true)
             #expect(head.status == 200)
@@ -123,24 +123,24 @@ import Testing
         async throws
     {
         try await withTape { server, tape in
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.streams == 1 }
+            try eventually { server.statistics.streams == 1 }
             // More than the buffers of both sockets hold.
             let line = String(repeating: "x", count: 999)
             for _ in 0..<100 {
                 tape.tell((0..<200).map { _ in line })
                 server.wake(Topic(1))
             }
-            let other = try Client(server.boundAddress)
+            let other = try TestConnection(server.boundAddress)
             try other.send("GET /tape?after=20000 HTTP/1.1\r\nHost: a\r\n\r\n")
-            try other.skipHead()
+            try other.head()
             tape.state.withLock { $0.forgotten = 20_000 }
             tape.tell(["news"])
             server.wake(Topic(1))
             #expect(try other.content(1) == "news\n")
             // The server ends the stream before the client has read its content.
-            try await eventually { server.statistics.streams == 1 }
+            try eventually { server.statistics.streams == 1 }
             let rest = try client.restUntilClose()
             #expect(rest.hasSuffix("too slow\n\r\n0\r\n\r\n"))
             #expect(rest.utf8.count < 20_000_000)
@@ -153,9 +153,9 @@ import Testing
             $0.limits.writeStall = .milliseconds(50)
         } _: { server, tape in
             tape.tell((0..<20_000).map { _ in String(repeating: "x", count: 999) })
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually {
+            try eventually {
                 server.statistics.writeStalls == 1 && server.statistics.streams == 0
             }
             _ = try? client.restUntilClose()
@@ -166,10 +166,10 @@ import Testing
         try await withTape {
             $0.heartbeat = .milliseconds(20)
         } _: { server, tape in
-            let clients = try (0..<5).map { _ in try Client(server.boundAddress) }
+            let clients = try (0..<5).map { _ in try TestConnection(server.boundAddress) }
             for client in clients { try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n") }
             for client in clients {
-                try client.skipHead()
+                try client.head()
                 #expect(try client.content(3) == ":\n:\n:\n")
             }
         }
@@ -177,11 +177,11 @@ import Testing
 
     @Test func `a reader that goes away is forgotten at once`() async throws {
         try await withTape { server, _ in
-            var client: Client? = try Client(server.boundAddress)
+            var client: TestConnection? = try TestConnection(server.boundAddress)
             try client?.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.streams == 1 }
+            try eventually { server.statistics.streams == 1 }
             client = nil
-            try await eventually {
+            try eventually {
                 server.statistics.streams == 0 && server.statistics.connectionsOpen == 0
             }
         }
@@ -190,9 +190,9 @@ import Testing
     @Test func `a shutdown ends streams in order, without waiting out its grace`() async throws {
         try await withTape { server, tape in
             tape.tell(["a"])
-            let client = try Client(server.boundAddress)
+            let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.statistics.streams == 1 }
+            try eventually { server.statistics.streams == 1 }
             let reader = Task.detached { try client.restUntilClose() }
             await server.shutdown(grace: .seconds(3_600))
             #expect(try await reader.value.hasSuffix("\r\n2\r\na\n\r\n0\r\n\r\n"))

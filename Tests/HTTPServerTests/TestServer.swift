@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 /// The state that a test shares with the routes of its server.
@@ -77,7 +78,7 @@ func testRouter(_ stage: Stage) -> Router {
 
 /// Runs a server until `body` returns.
 func withServer(
-    _ address: ListenAddress = .tcp(host: "127.0.0.1", port: 0),
+    _ address: ListenAddress = .tcp(host: "127.0.0.1", port: TestPort.next()),
     _ change: (inout ServerSettings) -> Void = { _ in },
     _ body: (Server, Stage) async throws -> Void
 ) async throws {
@@ -89,7 +90,7 @@ func withServer(
     let server = try Server.start(
         settings,
         router: testRouter(stage),
-        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        logger: .silent
     )
     do {
         try await body(server, stage)
@@ -106,23 +107,7 @@ extension Stage {
 
     /// Removes the oldest responder, after waiting for one if necessary.
     func nextResponder() async throws -> Responder {
-        try await eventually { !responders.withLock { $0.isEmpty } }
+        try eventually { !responders.withLock { $0.isEmpty } }
         return responders.withLock { $0.removeFirst() }
-    }
-}
-
-/// Checks `condition` every millisecond until it holds, for at most 30 s.
-func eventually(
-    sourceLocation: SourceLocation = #_sourceLocation,
-    _ condition: () -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(30)
-    while !condition() {
-        try #require(
-            ContinuousClock.now < deadline,
-            "it did not happen within 30 s",
-            sourceLocation: sourceLocation
-        )
-        _ = poll(nil, 0, 1)
     }
 }

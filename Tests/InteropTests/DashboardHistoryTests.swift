@@ -2,11 +2,12 @@
 
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 extension RealPrograms {
     /// What the dashboard says about trouble, now and after a reload, in a real browser.
-    @Suite(.enabled(if: Installation.hasChromium, "no Chromium: run scripts/test"))
+    @Suite(.enabled(if: TestRun.has("chromium"), "no Chromium: scripts/test --peers"))
     struct DashboardHistoryTests {
         private static let table = """
             [...document.querySelectorAll('#rows tr[data-name]')]
@@ -24,130 +25,121 @@ extension RealPrograms {
             """
 
         @Test func `a dead member comes first, with what led to it, and still does after a reload`()
-            async throws
+            throws
         {
-            try await Scene.play { scene in
-                let node = try await scene.pingd("node1")
-                let other = try await scene.pingd("node2", ["--join", node.address])
-                let page = try await BrowserPage(in: scene)
-                try await page.resize(1_280, 880)
-                try await page.go(to: node.url)
-                try await page.waits("both members", until: Self.isLive(2))
-                try await page.waits(
-                    "that all is well",
-                    until: "document.getElementById('status').innerText.startsWith('All is well')"
-                )
-                other.child.signal(SIGKILL)
-                let isFirst = """
-                    document.querySelector('main > section').id === 'status'
-                      && document.querySelector('#findings li.error')?.innerText.includes('node2')
-                      && document.title.startsWith('1 wrong: ')
+            let node = try NodeProcess.local("node1")
+            let other = try NodeProcess.local("node2", ["--join", node.address])
+            let page = try BrowserPage()
+            try page.resize(1_280, 880)
+            try page.go(to: node.url)
+            try page.waits("both members", until: Self.isLive(2))
+            try page.waits(
+                "that all is well",
+                until: "document.getElementById('status').innerText.startsWith('All is well')"
+            )
+            other.program.send(signal: SIGKILL)
+            let isFirst = """
+                document.querySelector('main > section').id === 'status'
+                  && document.querySelector('#findings li.error')?.innerText.includes('node2')
+                  && document.title.startsWith('1 wrong: ')
+                """
+            try page.waits("who is dead, first of all", until: isFirst)
+            let states: String = try page.text(of: "t-members-more")
+            #expect(states == "1 dead")
+            try page.run("document.querySelector('#findings button').click()")
+            try page.waits("the history, with its evidence", until: Self.isOpen)
+            try page.waits(
+                "the member in the address",
+                until: "location.hash === '#member=node2'"
+            )
+            try page.waits(
+                "the first sample in a chart",
+                within: .seconds(40),
+                until: "document.querySelector('#c-members path.alive') !== null"
+            )
+
+            try page.run("window.isOld = true; location.reload()")
+            try page.waits(
+                "the same after a reload",
+                until: "window.isOld === undefined && \(Self.isLive(2)) && \(isFirst)"
+            )
+            try page.waits("the same history", until: Self.isOpen)
+            try page.waits(
+                "the past in the stream and in the charts",
+                until: """
+                    document.querySelector('#events .kind.dead') !== null
+                      && document.querySelector('#c-members path.alive') !== null
                     """
-                try await page.waits("who is dead, first of all", until: isFirst)
-                let states: String = try await page.text(of: "t-members-more")
-                #expect(states == "1 dead")
-                try await page.run("document.querySelector('#findings button').click()")
-                try await page.waits("the history, with its evidence", until: Self.isOpen)
-                try await page.waits(
-                    "the member in the address",
-                    until: "location.hash === '#member=node2'"
-                )
-                try await page.waits(
-                    "the first sample in a chart",
-                    within: .seconds(40),
-                    until: "document.querySelector('#c-members path.alive') !== null"
-                )
-
-                try await page.run("window.isOld = true; location.reload()")
-                try await page.waits(
-                    "the same after a reload",
-                    until: "window.isOld === undefined && \(Self.isLive(2)) && \(isFirst)"
-                )
-                try await page.waits("the same history", until: Self.isOpen)
-                try await page.waits(
-                    "the past in the stream and in the charts",
-                    until: """
-                        document.querySelector('#events .kind.dead') !== null
-                          && document.querySelector('#c-members path.alive') !== null
-                        """
-                )
-                #expect(page.complaints == [])
-                try await page.close()
-            }
+            )
+            #expect(page.complaints == [])
+            try page.close()
         }
 
-        @Test func `the address has the filters, and a state's chip shows that state alone`()
-            async throws
+        @Test func `the address has the filters, and a state's chip shows that state alone`() throws
         {
-            try await Scene.play { scene in
-                let node = try await scene.pingd("web-1", ["--meta", "zone=1a"])
-                for name in ["db-1", "db-2"] {
-                    _ = try await scene.pingd(name, ["--join", node.address, "--meta", "zone=1b"])
-                }
-                try await node.sees(alive: "db-1", "db-2", "web-1")
-                let page = try await BrowserPage(in: scene)
-                try await page.go(to: node.url + "/#state=alive&name=db-*")
-                try await page.waits("both databases", until: Self.isLive(2))
-                #expect(
-                    try await page.value(Self.table, as: [String].self)
-                        == ["db-1 alive", "db-2 alive"]
-                )
-                try await page.run("document.getElementById('only-dead').click()")
-                try await page.waits("no dead database", until: Self.isLive(0))
-                try await page.waits(
-                    "the state in the address",
-                    until: "location.hash === '#state=dead&name=db-*'"
-                )
-                try await page.run("document.getElementById('only-dead').click()")
-                try await page.waits("both, whatever their state", until: Self.isLive(2))
-                for (filter, rows) in [("zone=1?", 3), ("*-1", 2), ("web", 1), ("d?", 0)] {
-                    try await page.run("location.hash = 'name=' + encodeURIComponent('\(filter)')")
-                    try await page.waits("what fits \(filter)", until: Self.isLive(rows))
-                }
-                // The page may write its old filters back before it is told of the new address.
-                try await page.run(
-                    "const old = location.href; location.hash = 'name=db-1';"
-                        + "history.replaceState(null, '', old)"
-                )
-                try await page.waits("the member of the new address", until: Self.isLive(1))
-                #expect(try await page.value("location.hash") == "#name=db-1")
-                try await page.close()
+            let node = try NodeProcess.local("web-1", ["--meta", "zone=1a"])
+            for name in ["db-1", "db-2"] {
+                _ = try NodeProcess.local(name, ["--join", node.address, "--meta", "zone=1b"])
             }
+            try node.sees(alive: "db-1", "db-2", "web-1")
+            let page = try BrowserPage()
+            try page.go(to: node.url + "/#state=alive&name=db-*")
+            try page.waits("both databases", until: Self.isLive(2))
+            #expect(
+                try page.value(Self.table, as: [String].self)
+                    == ["db-1 alive", "db-2 alive"]
+            )
+            try page.run("document.getElementById('only-dead').click()")
+            try page.waits("no dead database", until: Self.isLive(0))
+            try page.waits(
+                "the state in the address",
+                until: "location.hash === '#state=dead&name=db-*'"
+            )
+            try page.run("document.getElementById('only-dead').click()")
+            try page.waits("both, whatever their state", until: Self.isLive(2))
+            for (filter, rows) in [("zone=1?", 3), ("*-1", 2), ("web", 1), ("d?", 0)] {
+                try page.run("location.hash = 'name=' + encodeURIComponent('\(filter)')")
+                try page.waits("what fits \(filter)", until: Self.isLive(rows))
+            }
+            // The page may write its old filters back before it is told of the new address.
+            try page.run(
+                "const old = location.href; location.hash = 'name=db-1';"
+                    + "history.replaceState(null, '', old)"
+            )
+            try page.waits("the member of the new address", until: Self.isLive(1))
+            #expect(try page.value("location.hash") == "#name=db-1")
+            try page.close()
         }
 
-        @Test func `before an older node the page leaves out what that node cannot tell`()
-            async throws
-        {
-            try await Scene.play { scene in
-                let node = try await scene.pingd("node1")
-                let page = try await BrowserPage(in: scene)
-                let missing = ["status", "history", "samples"]
-                try await page.order(
-                    "Fetch.enable",
-                    ["patterns": missing.map { ["urlPattern": "*/\($0)*"] }]
-                )
-                try await page.go(to: node.url)
-                for index in missing.indices {
-                    try await eventually("question \(index) to a new route", within: .seconds(20)) {
-                        page.events("Fetch.requestPaused").count > index
-                    }
-                    let request = page.events("Fetch.requestPaused")[index]
-                    try await page.order(
-                        "Fetch.fulfillRequest",
-                        ["requestId": request["requestId"] ?? "", "responseCode": 404]
-                    )
+        @Test func `before an older node the page leaves out what that node cannot tell`() throws {
+            let node = try NodeProcess.local("node1")
+            let page = try BrowserPage()
+            let missing = ["status", "history", "samples"]
+            try page.order(
+                "Fetch.enable",
+                ["patterns": missing.map { ["urlPattern": "*/\($0)*"] }]
+            )
+            try page.go(to: node.url)
+            for index in missing.indices {
+                try eventually("question \(index) to a new route", within: .seconds(20)) {
+                    page.events("Fetch.requestPaused").count > index
                 }
-                try await page.waits("the member", until: Self.isLive(1))
-                try await page.waits(
-                    "no charts",
-                    until: """
-                        !document.getElementById('c-members').checkVisibility()
-                          && !document.getElementById('ranges').checkVisibility()
-                        """
+                let request = page.events("Fetch.requestPaused")[index]
+                try page.order(
+                    "Fetch.fulfillRequest",
+                    ["requestId": request["requestId"] ?? "", "responseCode": 404]
                 )
-                #expect(try await page.text(of: "status-title") == "No member is missing")
-                try await page.close()
             }
+            try page.waits("the member", until: Self.isLive(1))
+            try page.waits(
+                "no charts",
+                until: """
+                    !document.getElementById('c-members').checkVisibility()
+                      && !document.getElementById('ranges').checkVisibility()
+                    """
+            )
+            #expect(try page.text(of: "status-title") == "No member is missing")
+            try page.close()
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import TestSupport
 import Testing
 
 extension RealPrograms {
@@ -25,9 +26,9 @@ extension RealPrograms {
             return readers
         }
 
-        @Test func `500 readers get every event in order, and cost at most 10 MiB`() async throws {
-            let counters = try await Siege.lay(isWatched: true) { siege in
-                let before = try #require(ProcessFigures(of: siege.child))
+        @Test func `500 readers get every event in order, and cost at most 10 MiB`() throws {
+            let counters = try Siege.lay(isWatched: true) { siege in
+                let before = try #require(ProcessFigures(of: siege.program))
                 let readers = try Self.readers(500, at: siege)
                 let teller = try siege.client()
                 var told = 0
@@ -39,7 +40,7 @@ extension RealPrograms {
                     }
                     readers.read(withinMilliseconds: told < Self.messages ? 0 : 100)
                 }
-                let during = try #require(ProcessFigures(of: siege.child))
+                let during = try #require(ProcessFigures(of: siege.program))
                 #expect(during.residentKiB - before.residentKiB <= 10 * 1_024)
                 let first = readers[0].eventIDs
                 #expect(first.count == Self.messages)
@@ -50,10 +51,9 @@ extension RealPrograms {
             #expect(counters["events-forgotten"] == 0)
         }
 
-        @Test func `readers that take nothing are ended, and the node has its memory back`()
-            async throws
+        @Test func `readers that take nothing are ended, and the node has its memory back`() throws
         {
-            let counters = try await Siege.lay(
+            let counters = try Siege.lay(
                 ["--http-write-timeout", "1s", "--inbox-bytes", "100000"],
                 isWatched: true,
                 // The log of events.

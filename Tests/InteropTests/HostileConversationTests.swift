@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import TestSupport
 import Testing
 
 @testable import Wire
@@ -8,46 +9,42 @@ import Testing
 extension RealPrograms {
     /// What is well formed and meant badly: bombs, lies, and peers who take their time.
     @Suite struct HostileConversationTests {
-        @Test func `packets in packets and bombs unfold to no more than their limits`()
-            async throws
-        {
-            try await Scene.play { scene in
-                let nodes = try await HostileNodes.start(scene)
-                let before = try await nodes.victim.counters()
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                try await Attacker.attack(nodes.victim, net: 71) { attacker in
-                    // One at a time: a debug build needs seconds for all, and probes would wait.
-                    for bomb in Self.packetBombs() {
-                        for _ in 0..<20 {
-                            try attacker.packet(bomb)
-                            try attacker.drain()
-                        }
-                    }
-                    for bomb in Self.streamBombs() {
-                        for _ in 0..<10 { try attacker.stream(bomb) }
+        @Test func `packets in packets and bombs unfold to no more than their limits`() throws {
+            let nodes = try HostileNodes.start()
+            let before = try nodes.victim.counters()
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            try Attacker.attack(nodes.victim, net: 71) { attacker in
+                // One at a time: a debug build needs seconds for all, and probes would wait.
+                for bomb in Self.packetBombs() {
+                    for _ in 0..<20 {
+                        try attacker.packet(bomb)
+                        try attacker.drain()
                     }
                 }
-                let after = try await nodes.victim.counters()
-                #expect(after.grown("dropped-packet-nested-too-deep", since: before) >= 20)
-                #expect(after.grown("dropped-packet-too-many-parts", since: before) >= 20)
-                #expect(after.grown(prefix: "dropped-packet-decompression", since: before) >= 20)
-                #expect(after.grown(prefix: "dropped-stream-", since: before) >= 10)
-                try await nodes.expectWork()
-                nodes.expectNeverLost()
-                // In a burst, which may delay probes, no bomb hides behind another.
-                try await Attacker.attack(nodes.victim, net: 73) { attacker in
-                    for bomb in Self.packetBombs() {
-                        for _ in 0..<3 { try attacker.packet(bomb) }
-                    }
-                    try attacker.drain()
+                for bomb in Self.streamBombs() {
+                    for _ in 0..<10 { try attacker.stream(bomb) }
                 }
-                let last = try await nodes.victim.counters()
-                for reason in ["nested-too-deep", "too-many-parts", "decompression"] {
-                    #expect(last.grown(prefix: "dropped-packet-\(reason)", since: after) >= 3)
-                }
-                let now = try #require(ProcessFigures(of: nodes.victim.child))
-                #expect(now.residentKiB - warm.residentKiB < 96 * 1_024)
             }
+            let after = try nodes.victim.counters()
+            #expect(after.grown("dropped-packet-nested-too-deep", since: before) >= 20)
+            #expect(after.grown("dropped-packet-too-many-parts", since: before) >= 20)
+            #expect(after.grown(prefix: "dropped-packet-decompression", since: before) >= 20)
+            #expect(after.grown(prefix: "dropped-stream-", since: before) >= 10)
+            try nodes.expectWork()
+            nodes.expectNeverLost()
+            // In a burst, which may delay probes, no bomb hides behind another.
+            try Attacker.attack(nodes.victim, net: 73) { attacker in
+                for bomb in Self.packetBombs() {
+                    for _ in 0..<3 { try attacker.packet(bomb) }
+                }
+                try attacker.drain()
+            }
+            let last = try nodes.victim.counters()
+            for reason in ["nested-too-deep", "too-many-parts", "decompression"] {
+                #expect(last.grown(prefix: "dropped-packet-\(reason)", since: after) >= 3)
+            }
+            let now = try #require(ProcessFigures(of: nodes.victim.program))
+            #expect(now.residentKiB - warm.residentKiB < 96 * 1_024)
         }
 
         private static func packetBombs() -> [[UInt8]] {
@@ -83,50 +80,44 @@ extension RealPrograms {
         }
 
         @Test func `peers who drip are hung up on, and hold nobody else up`() async throws {
-            try await Scene.play { scene in
-                let nodes = try await HostileNodes.start(scene)
-                let before = try await nodes.victim.counters()
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                async let dripping = Attacker.attack(nodes.victim, net: 72) { attacker in
-                    try Drip.all(by: attacker, connections: 200, within: .seconds(30))
-                }
-                try await nodes.expectWork()
-                let bytes = try await dripping
-                #expect(bytes > 200)
-                let after = try await nodes.victim.counters()
-                #expect(after.grown("streams-timed-out", since: before) >= 200)
-                try await eventually("the descriptors to be as before", within: .seconds(30)) {
-                    guard let now = ProcessFigures(of: nodes.victim.child) else { return false }
-                    return now.descriptors <= warm.descriptors + 4
-                }
-                try await nodes.expectWork()
-                nodes.expectNeverLost()
+            let nodes = try HostileNodes.start()
+            let before = try nodes.victim.counters()
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            async let dripping = Attacker.attack(nodes.victim, net: 72) { attacker in
+                try Drip.all(by: attacker, connections: 200, within: .seconds(30))
             }
+            try nodes.expectWork()
+            let bytes = try await dripping
+            #expect(bytes > 200)
+            let after = try nodes.victim.counters()
+            #expect(after.grown("streams-timed-out", since: before) >= 200)
+            try eventually("the descriptors to be as before", within: .seconds(30)) {
+                guard let now = ProcessFigures(of: nodes.victim.program) else { return false }
+                return now.descriptors <= warm.descriptors + 4
+            }
+            try nodes.expectWork()
+            nodes.expectNeverLost()
         }
 
-        @Test func `lies about members are answered, and the members stay who they are`()
-            async throws
-        {
-            try await Scene.play { scene in
-                let nodes = try await HostileNodes.start(scene)
-                for (number, name) in ["victim", "friend", "victim", "friend"].enumerated() {
-                    let lies = try await Self.lies(about: MemberName(name), nodes)
-                    for (net, batch) in lies.enumerated() {
-                        let net = UInt8(80 + 10 * number + net)
-                        try await Attacker.attack(nodes.victim, net: net) { attacker in
-                            for lie in batch { try attacker.packet(lie) }
-                            try attacker.drain()
-                        }
-                        try await nodes.seeEachOther()
+        @Test func `lies about members are answered, and the members stay who they are`() throws {
+            let nodes = try HostileNodes.start()
+            for (number, name) in ["victim", "friend", "victim", "friend"].enumerated() {
+                let lies = try Self.lies(about: MemberName(name), nodes)
+                for (net, batch) in lies.enumerated() {
+                    let net = UInt8(80 + 10 * number + net)
+                    try Attacker.attack(nodes.victim, net: net) { attacker in
+                        for lie in batch { try attacker.packet(lie) }
+                        try attacker.drain()
                     }
+                    try nodes.seeEachOther()
                 }
-                try await nodes.expectWork()
-                for node in [nodes.victim, nodes.friend] {
-                    let view = try await node.members()
-                    #expect(view["victim"]?.address == nodes.victim.address)
-                    #expect(view["friend"]?.address == nodes.friend.address)
-                    #expect(view.members.allSatisfy { $0.incarnation < 1 << 31 })
-                }
+            }
+            try nodes.expectWork()
+            for node in [nodes.victim, nodes.friend] {
+                let view = try node.members()
+                #expect(view["victim"]?.address == nodes.victim.address)
+                #expect(view["friend"]?.address == nodes.friend.address)
+                #expect(view.members.allSatisfy { $0.incarnation < 1 << 31 })
             }
         }
 
@@ -134,8 +125,8 @@ extension RealPrograms {
         private static func lies(
             about node: MemberName,
             _ nodes: HostileNodes
-        ) async throws -> [[[UInt8]]] {
-            let known = try #require(try await nodes.victim.members()[node.text]).incarnation
+        ) throws -> [[[UInt8]]] {
+            let known = try #require(try nodes.victim.members()[node.text]).incarnation
             return [known, known + 1, .max].map { number in
                 let incarnation = Incarnation(rawValue: number)
                 let accusations = ["stranger", "victim", "friend", ""].flatMap { accuser in

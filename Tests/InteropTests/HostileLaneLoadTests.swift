@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Wire
@@ -14,41 +15,38 @@ extension RealPrograms {
 
         @Test(arguments: [false, true])
         func `mutated lanes take nothing, and the other lane goes on`(isSealed: Bool) async throws {
-            try await Scene.play { scene in
-                let nodes = try await Self.start(scene, isSealed: isSealed)
-                let friend = try await nodes.friend.counters()
-                try await Self.expectCounted(seed: 1, isSealed, nodes)
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                async let exchanged: Void = Self.exchange(nodes, times: 40)
-                try await Self.expectCounted(seed: 2, isSealed, nodes)
-                try await exchanged
-                try await Self.expectFlat(nodes.victim, since: warm)
-                try await nodes.expectWork()
-                nodes.expectNeverLost()
-                #expect(nodes.victim.warnings == [])
-                let after = try await nodes.friend.counters()
-                #expect(after.grown("lane-connections-opened", since: friend) == 0)
-                #expect(after.grown(prefix: "lane-ended-", since: friend) == 0)
-            }
+            let nodes = try Self.start(isSealed: isSealed)
+            let friend = try nodes.friend.counters()
+            try Self.expectCounted(seed: 1, isSealed, nodes)
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            async let exchanged: Void = Self.exchange(nodes, times: 40)
+            try Self.expectCounted(seed: 2, isSealed, nodes)
+            try await exchanged
+            try Self.expectFlat(nodes.victim, since: warm)
+            try nodes.expectWork()
+            nodes.expectNeverLost()
+            #expect(nodes.victim.warnings == [])
+            let after = try nodes.friend.counters()
+            #expect(after.grown("lane-connections-opened", since: friend) == 0)
+            #expect(after.grown(prefix: "lane-ended-", since: friend) == 0)
         }
 
         /// A node with a friend and a lane to it, and members that are none, which nobody probes.
         private static func start(
-            _ scene: Scene,
             isSealed: Bool,
             ghosts: Int = 1
-        ) async throws -> HostileNodes {
+        ) throws -> HostileNodes {
             var options = ["--probe-interval", "0s", "--inbox-messages", "1000"]
             // A push/pull with a ghost fails, and would be counted among the attacker's streams.
             options += ["--push-pull-interval", "0s"]
             if isSealed { options += ["--key", Data(key).base64EncodedString()] }
-            let nodes = try await HostileNodes.start(scene, options)
+            let nodes = try HostileNodes.start(options)
             let encoder = PacketEncoder(
                 compression: false,
                 encryption: isSealed ? secrets.map { Encryption($0.envelope) } : nil
             )
             let ping = encoder.encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
-            try await Attacker.attack(nodes.victim, net: 98, knock: ping) { attacker in
+            try Attacker.attack(nodes.victim, net: 98, knock: ping) { attacker in
                 for number in 0..<ghosts {
                     let alive = Alive(
                         incarnation: Incarnation(rawValue: 1),
@@ -59,17 +57,17 @@ extension RealPrograms {
                 }
                 try attacker.drain()
             }
-            try await exchange(nodes, times: 1)
+            try exchange(nodes, times: 1)
             return nodes
         }
 
         private static let secrets = LaneLiar.Secrets(key)
 
         /// Messages each way, by lane and confirmed.
-        private static func exchange(_ nodes: HostileNodes, times: Int) async throws {
+        private static func exchange(_ nodes: HostileNodes, times: Int) throws {
             for _ in 0..<times {
                 for (sender, name) in [(nodes.victim, "friend"), (nodes.friend, "victim")] {
-                    let sent = try await sender.send(
+                    let sent = try sender.send(
                         json: #"{"to":["\#(name)"],"text":"x","wait":"delivered"}"#
                     )
                     #expect(sent.results.map(\.status) == ["delivered"])
@@ -83,17 +81,17 @@ extension RealPrograms {
             seed: UInt64,
             _ isSealed: Bool,
             _ nodes: HostileNodes
-        ) async throws {
-            let before = try await nodes.victim.counters()
+        ) throws {
+            let before = try nodes.victim.counters()
             let secrets = isSealed ? secrets : nil
-            try await Attacker.attack(nodes.victim, net: UInt8(98 + seed)) { attacker in
+            try Attacker.attack(nodes.victim, net: UInt8(98 + seed)) { attacker in
                 var mutation = Mutation(seed: seed)
                 for number in 0..<streams {
                     let liar = try LaneLiar(attacker, secrets)
                     try speak(liar, number, &mutation)
                 }
             }
-            let after = try await nodes.victim.counters()
+            let after = try nodes.victim.counters()
             let answered = after.grown("lane-connections-answered", since: before)
             let unheard =
                 after.grown(prefix: "lane-refused-", since: before)
@@ -143,39 +141,36 @@ extension RealPrograms {
         }
 
         /// Memory and descriptors as they were.
-        private static func expectFlat(_ node: Pingd, since warm: ProcessFigures) async throws {
-            try await eventually("the descriptors to be as before", within: .seconds(30)) {
-                guard let now = ProcessFigures(of: node.child) else { return false }
+        private static func expectFlat(_ node: NodeProcess, since warm: ProcessFigures) throws {
+            try eventually("the descriptors to be as before", within: .seconds(30)) {
+                guard let now = ProcessFigures(of: node.program) else { return false }
                 return now.descriptors <= warm.descriptors
             }
-            let now = try #require(ProcessFigures(of: node.child))
+            let now = try #require(ProcessFigures(of: node.program))
             let grown = now.residentKiB - warm.residentKiB
             #expect(grown < 16 * 1_024, "from \(warm.residentKiB) KiB by \(grown) KiB")
         }
 
-        @Test func `a flood of openings gets no more than its share, and nothing for long`()
-            async throws
+        @Test func `a flood of openings gets no more than its share, and nothing for long`() throws
         {
-            try await Scene.play { scene in
-                let nodes = try await Self.start(scene, isSealed: false, ghosts: 40)
-                let before = try await nodes.victim.counters()
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                let counts = try await Attacker.attack(nodes.victim, net: 104) { attacker in
-                    try Self.flood(attacker, openings: 1_000, ghosts: 40)
-                }
-                // Of those whom nobody has proved, as many as may be, until their time is up.
-                if counts.took < .seconds(5) { #expect(counts.hellos == 64) }
-                #expect(counts.hellos >= 64)
-                #expect(counts.hellos + counts.refusals == 1_000)
-                let after = try await nodes.victim.counters()
-                #expect(after.grown("lane-refused-busy", since: before) == counts.refusals)
-                #expect(after.grown("lane-ended-opening-timed-out", since: before) == counts.hellos)
-                try await Self.exchange(nodes, times: 1)
-                try await Self.expectFlat(nodes.victim, since: warm)
-                try await nodes.expectWork()
-                let friend = try await nodes.friend.counters()
-                #expect(friend["lane-connections-opened"] == 1)
+            let nodes = try Self.start(isSealed: false, ghosts: 40)
+            let before = try nodes.victim.counters()
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let counts = try Attacker.attack(nodes.victim, net: 104) { attacker in
+                try Self.flood(attacker, openings: 1_000, ghosts: 40)
             }
+            // Of those whom nobody has proved, as many as may be, until their time is up.
+            if counts.took < .seconds(5) { #expect(counts.hellos == 64) }
+            #expect(counts.hellos >= 64)
+            #expect(counts.hellos + counts.refusals == 1_000)
+            let after = try nodes.victim.counters()
+            #expect(after.grown("lane-refused-busy", since: before) == counts.refusals)
+            #expect(after.grown("lane-ended-opening-timed-out", since: before) == counts.hellos)
+            try Self.exchange(nodes, times: 1)
+            try Self.expectFlat(nodes.victim, since: warm)
+            try nodes.expectWork()
+            let friend = try nodes.friend.counters()
+            #expect(friend["lane-connections-opened"] == 1)
         }
 
         /// Opens and says nothing more, then waits until the node has hung up on each.
@@ -203,23 +198,21 @@ extension RealPrograms {
         }
 
         @Test func `openings that come in drops, and lanes that say nothing, end in their time`()
-            async throws
+            throws
         {
-            try await Scene.play { scene in
-                let nodes = try await Self.start(scene, isSealed: false, ghosts: 40)
-                let before = try await nodes.victim.counters()
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                try await Attacker.attack(nodes.victim, net: 105) { attacker in
-                    try Self.tarry(attacker)
-                }
-                let after = try await nodes.victim.counters()
-                #expect(after.grown("streams-timed-out", since: before) == 40)
-                #expect(after.grown("lane-ended-opening-timed-out", since: before) == 40)
-                #expect(after.grown("lane-connections-opened", since: before) == 0)
-                try await Self.exchange(nodes, times: 1)
-                try await Self.expectFlat(nodes.victim, since: warm)
-                try await nodes.expectWork()
+            let nodes = try Self.start(isSealed: false, ghosts: 40)
+            let before = try nodes.victim.counters()
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            try Attacker.attack(nodes.victim, net: 105) { attacker in
+                try Self.tarry(attacker)
             }
+            let after = try nodes.victim.counters()
+            #expect(after.grown("streams-timed-out", since: before) == 40)
+            #expect(after.grown("lane-ended-opening-timed-out", since: before) == 40)
+            #expect(after.grown("lane-connections-opened", since: before) == 0)
+            try Self.exchange(nodes, times: 1)
+            try Self.expectFlat(nodes.victim, since: warm)
+            try nodes.expectWork()
         }
 
         /// Half of an opening, and a whole one with half a record behind the answer.

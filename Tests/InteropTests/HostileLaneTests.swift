@@ -2,6 +2,8 @@
 
 import Foundation
 import Logging
+import TestNodes
+import TestSupport
 import Testing
 import Wire
 
@@ -22,7 +24,7 @@ extension RealPrograms {
             let nodes = try await LanePair.start(isSealed: isSealed)
             for (number, wrong) in Self.cases.enumerated() {
                 let before = try await nodes.counters()
-                try await nodes.attack(net: 90) { liar in
+                try nodes.attack(net: 90) { liar in
                     try #require(liar.open(as: "ghost", to: "victim", seed: UInt64(number)) != nil)
                     liar.say(LaneBytes.acknowledgement(0))
                     for record in wrong.records { liar.say(record) }
@@ -101,7 +103,7 @@ extension RealPrograms {
             // The tag of a sealed record is more than nothing.
             for length in [0, isSealed ? 16 : 0, 1 << 17, 1 << 24, 1 << 31, (1 << 32) - 1] {
                 let before = try await nodes.counters()
-                try await nodes.attack(net: 91) { liar in
+                try nodes.attack(net: 91) { liar in
                     liar.open(as: "ghost", to: "victim", seed: UInt64(length))
                     liar.say(LaneBytes.acknowledgement(0))
                     liar.write(LaneBytes.number(UInt64(length), bytes: 4) + [1, 2, 3])
@@ -129,7 +131,7 @@ extension RealPrograms {
             let others = Shared<[[UInt8]]>([])
             for (number, wrong) in wrongs.enumerated() {
                 let before = try await nodes.counters()
-                try await nodes.attack(net: 92) { liar in
+                try nodes.attack(net: 92) { liar in
                     liar.open(as: "ghost", to: "victim", seed: UInt64(number))
                     let records =
                         [liar.record(LaneBytes.acknowledgement(0))]
@@ -142,7 +144,7 @@ extension RealPrograms {
             }
             // Records of another connection, the first of which is where it was.
             let before = try await nodes.counters()
-            try await nodes.attack(net: 93) { liar in
+            try nodes.attack(net: 93) { liar in
                 liar.open(as: "ghost", to: "victim", seed: 99)
                 for record in others.value { liar.write(record) }
                 try liar.waitForEnd()
@@ -163,7 +165,7 @@ extension RealPrograms {
         {
             let nodes = try await LanePair.start(isSealed: true)
             let recorded = Shared<(opening: [UInt8], rest: [UInt8])>(([], []))
-            try await nodes.attack(net: 94) { liar in
+            try nodes.attack(net: 94) { liar in
                 liar.open(as: "ghost", to: "victim", seed: 1)
                 let opening = liar.said
                 for frames in LaneBytes.conversation { liar.say(frames) }
@@ -172,7 +174,7 @@ extension RealPrograms {
             }
             let before = try await nodes.counters()
             let (opening, rest) = recorded.value
-            try await nodes.attack(net: 95) { stranger in
+            try nodes.attack(net: 95) { stranger in
                 stranger.write(opening)
                 try #require(stranger.readAnswer() != nil)
                 stranger.write(rest)
@@ -184,7 +186,7 @@ extension RealPrograms {
             // The friend's, and no other.
             #expect(after.grown("lane-messages-received", since: before) == 1)
             // All at once: what follows an opening unasked is early.
-            try await nodes.attack(net: 96) { stranger in
+            try nodes.attack(net: 96) { stranger in
                 stranger.write(opening + rest)
                 try stranger.waitForEnd()
             }
@@ -229,7 +231,7 @@ extension RealPrograms {
             ]
             for (reason, code, content) in cases {
                 let before = try await nodes.counters()
-                try await nodes.attack(net: 97) { liar in
+                try nodes.attack(net: 97) { liar in
                     let answer = liar.open(Array(content))
                     #expect(answer?.prefix(3) == [2, 0, code], "\(reason)")
                     try liar.leave()

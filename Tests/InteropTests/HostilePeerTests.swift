@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 import WireSecurity
 
@@ -22,30 +23,27 @@ extension RealPrograms {
         @Test(arguments: [false, true])
         func `mutated packets and streams change nothing, take nothing and are counted`(
             isEncrypted: Bool
-        ) async throws {
-            try await Scene.play { scene in
-                let key = [UInt8](repeating: 7, count: 32)
-                let text = Data(key).base64EncodedString()
-                let nodes = try await HostileNodes.start(
-                    scene,
-                    isEncrypted ? ["--key", text] : []
-                )
-                let cipher = try KeyringCipher(Keyring([key]))
-                let load = Load(
-                    seed: 1,
-                    packets: Self.packets / 2,
-                    streams: Self.packets / 20,
-                    encryption: isEncrypted ? cipher.map { Encryption($0) } : nil
-                )
-                try await Self.expectCounted(load, net: 66, nodes)
-                let warm = try #require(ProcessFigures(of: nodes.victim.child))
-                var second = load
-                second.seed = 2
-                try await Self.expectCounted(second, net: 67, nodes)
-                try await nodes.expectWork()
-                nodes.expectNeverLost()
-                try await Self.expectFlat(nodes.victim, since: warm)
-            }
+        ) throws {
+            let key = [UInt8](repeating: 7, count: 32)
+            let text = Data(key).base64EncodedString()
+            let nodes = try HostileNodes.start(
+                isEncrypted ? ["--key", text] : []
+            )
+            let cipher = try KeyringCipher(Keyring([key]))
+            let load = Load(
+                seed: 1,
+                packets: Self.packets / 2,
+                streams: Self.packets / 20,
+                encryption: isEncrypted ? cipher.map { Encryption($0) } : nil
+            )
+            try Self.expectCounted(load, net: 66, nodes)
+            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            var second = load
+            second.seed = 2
+            try Self.expectCounted(second, net: 67, nodes)
+            try nodes.expectWork()
+            nodes.expectNeverLost()
+            try Self.expectFlat(nodes.victim, since: warm)
         }
 
         /// Throws the load; every packet is received, and what came of it is counted.
@@ -53,11 +51,11 @@ extension RealPrograms {
             _ load: Load,
             net: UInt8,
             _ nodes: HostileNodes
-        ) async throws {
-            let before = try await nodes.victim.counters()
-            let friendBefore = try await nodes.friend.counters()
+        ) throws {
+            let before = try nodes.victim.counters()
+            let friendBefore = try nodes.friend.counters()
             let lost = UDPQueue.of(port: nodes.victim.port)?.drops ?? 0
-            let sent = try await Attacker.attack(
+            let sent = try Attacker.attack(
                 nodes.victim,
                 net: net,
                 knock: load.knock
@@ -66,8 +64,8 @@ extension RealPrograms {
                 try load.openStreams(by: attacker)
                 return attacker.packetsSent
             }
-            let after = try await nodes.victim.counters()
-            let friendAfter = try await nodes.friend.counters()
+            let after = try nodes.victim.counters()
+            let friendAfter = try nodes.friend.counters()
             let dropped = (UDPQueue.of(port: nodes.victim.port)?.drops ?? 0) - lost
             let received = after.grown("packets-received", since: before)
             #expect(received >= sent - dropped)
@@ -81,48 +79,44 @@ extension RealPrograms {
         }
 
         /// Memory and descriptors as they were; what streams and ghosts hold is given back in time.
-        private static func expectFlat(_ node: Pingd, since warm: ProcessFigures) async throws {
-            try await eventually("the descriptors to be as before", within: .seconds(30)) {
-                guard let now = ProcessFigures(of: node.child) else { return false }
+        private static func expectFlat(_ node: NodeProcess, since warm: ProcessFigures) throws {
+            try eventually("the descriptors to be as before", within: .seconds(30)) {
+                guard let now = ProcessFigures(of: node.program) else { return false }
                 return now.descriptors <= warm.descriptors + 4
             }
-            let now = try #require(ProcessFigures(of: node.child))
+            let now = try #require(ProcessFigures(of: node.program))
             let grown = now.residentKiB - warm.residentKiB
             #expect(grown < 16 * 1_024, "from \(warm.residentKiB) KiB by \(grown) KiB")
         }
 
-        @Test func `every message with every field wrong is dropped under its reason`()
-            async throws
-        {
-            try await Scene.play { scene in
-                let nodes = try await HostileNodes.start(scene)
-                let before = try await nodes.victim.counters()
-                try await Attacker.attack(nodes.victim, net: 68) { attacker in
-                    for message in WrongMessages.packets.malformed { try attacker.packet(message) }
-                    try attacker.drain()
-                }
-                let packets = try await nodes.victim.counters()
-                let malformed = WrongMessages.packets.malformed.count
-                #expect(malformed > 400)
-                #expect(packets.grown("dropped-packet-malformed", since: before) == malformed)
-                #expect(packets.grown(prefix: "dropped-packet-", since: before) == malformed)
-
-                try await Attacker.attack(nodes.victim, net: 69) { attacker in
-                    for message in WrongMessages.streams.malformed { try attacker.stream(message) }
-                }
-                let streams = try await nodes.victim.counters()
-                let wrong = WrongMessages.streams.malformed.count
-                #expect(wrong > 200)
-                #expect(streams.grown(prefix: "dropped-stream-", since: packets) == wrong)
-                #expect(streams.grown("streams-accepted", since: packets) >= wrong)
-
-                try await Attacker.attack(nodes.victim, net: 70) { attacker in
-                    for message in WrongMessages.packets.odd { try attacker.packet(message) }
-                    for message in WrongMessages.streams.odd { try attacker.stream(message) }
-                }
-                try await nodes.expectWork()
-                nodes.expectNeverLost()
+        @Test func `every message with every field wrong is dropped under its reason`() throws {
+            let nodes = try HostileNodes.start()
+            let before = try nodes.victim.counters()
+            try Attacker.attack(nodes.victim, net: 68) { attacker in
+                for message in WrongMessages.packets.malformed { try attacker.packet(message) }
+                try attacker.drain()
             }
+            let packets = try nodes.victim.counters()
+            let malformed = WrongMessages.packets.malformed.count
+            #expect(malformed > 400)
+            #expect(packets.grown("dropped-packet-malformed", since: before) == malformed)
+            #expect(packets.grown(prefix: "dropped-packet-", since: before) == malformed)
+
+            try Attacker.attack(nodes.victim, net: 69) { attacker in
+                for message in WrongMessages.streams.malformed { try attacker.stream(message) }
+            }
+            let streams = try nodes.victim.counters()
+            let wrong = WrongMessages.streams.malformed.count
+            #expect(wrong > 200)
+            #expect(streams.grown(prefix: "dropped-stream-", since: packets) == wrong)
+            #expect(streams.grown("streams-accepted", since: packets) >= wrong)
+
+            try Attacker.attack(nodes.victim, net: 70) { attacker in
+                for message in WrongMessages.packets.odd { try attacker.packet(message) }
+                for message in WrongMessages.streams.odd { try attacker.stream(message) }
+            }
+            try nodes.expectWork()
+            nodes.expectNeverLost()
         }
     }
 }

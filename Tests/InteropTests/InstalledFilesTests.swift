@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 extension RealPrograms {
     /// What is installed beside the programs: made from what they say of themselves, and gone when
     /// they go.
     struct InstalledFilesTests {
-        private static let programs = [Installation.pingd, Installation.pingctl]
+        private static let programs = [
+            TestProgram.folder.appending(path: "pingd").path,
+            TestProgram.folder.appending(path: "pingctl").path,
+        ]
 
-        @Test(.enabled(if: Installation.hasManual), arguments: programs)
-        func `every manual page renders without a warning`(program: String) async throws {
+        @Test(.enabled(if: TestRun.has("man")), arguments: programs)
+        func `every manual page renders without a warning`(program: String) throws {
             let folder = try ScratchFolder()
             let script = """
                 set -euo pipefail
@@ -21,9 +25,11 @@ extension RealPrograms {
                     grep -q '^SYNOPSIS' "$page.txt" || echo "$page is empty"
                 done
                 """
-            let rendered = try await Command.run(
-                "bash",
-                ["-c", script, "bash", program, Packaging.file("manual.py"), folder.path]
+            let rendered = try TestProgram(installed: "bash").run(
+                [
+                    "-c", script, "bash", program, Installation.packagingFile("manual.py"),
+                    folder.path,
+                ]
             )
             #expect(rendered.status == 0)
             #expect(rendered.errors == "")
@@ -32,16 +38,24 @@ extension RealPrograms {
             #expect(pages.contains(Self.name(of: program) + ".1"))
         }
 
-        @Test(.enabled(if: Installation.hasShells), arguments: programs, ["bash", "zsh", "fish"])
-        func `completions load and complete`(program: String, shell: String) async throws {
+        @Test(
+            .enabled(if: TestRun.has("zsh", "fish")),
+            arguments: programs,
+            ["bash", "zsh", "fish"]
+        )
+        func `completions load and complete`(program: String, shell: String) throws {
             let folder = try ScratchFolder()
             let name = Self.name(of: program)
-            let made = try await Command.run(program, ["--generate-completion-script", shell])
+            let made = try TestProgram(installed: program).run([
+                "--generate-completion-script", shell,
+            ])
             #expect(made.status == 0)
             let file = "\(folder.path)/_\(name)"
             try made.output.write(toFile: file, atomically: true, encoding: .utf8)
             let line = "\(name) --ver"
-            let completed = try await Command.run(shell, Self.completing(line, file, in: shell))
+            let completed = try TestProgram(installed: shell).run(
+                Self.completing(line, file, in: shell)
+            )
             #expect(completed.status == 0)
             #expect(completed.errors == "")
             // zsh completes for its line editor alone: here it tells whom it would ask.
@@ -80,13 +94,11 @@ extension RealPrograms {
             }
         }
 
-        @Test func `what was installed goes again, but for settings that were changed`()
-            async throws
-        {
+        @Test func `what was installed goes again, but for settings that were changed`() throws {
             let folder = try ScratchFolder()
             try folder.linkBuild()
             let prefix = folder.path + "/prefix"
-            #expect(try await install(prefix, folder, "--built").status == 0)
+            #expect(try install(prefix, folder, "--built").status == 0)
             let files = try FileManager.default.subpathsOfDirectory(atPath: prefix)
             for file in [
                 "bin/pingd", "bin/pingctl", "etc/pingd/pingd.yaml", "share/doc/pingd/NOTICE",
@@ -100,7 +112,7 @@ extension RealPrograms {
             let unit = try folder.text(of: "prefix/lib/systemd/system/pingd.service")
             let start = "ExecStart=\(prefix)/bin/pingd --config \(prefix)/etc/pingd/pingd.yaml\n"
             #expect(unit.contains(start))
-            let version = try await Command.run("\(prefix)/bin/pingd", ["--version"])
+            let version = try TestProgram(installed: "\(prefix)/bin/pingd").run(["--version"])
             #expect(version.status == 0)
 
             try "name: mine\n".write(
@@ -108,42 +120,63 @@ extension RealPrograms {
                 atomically: true,
                 encoding: .utf8
             )
-            #expect(try await install(prefix, folder, "--uninstall").status == 0)
+            #expect(try install(prefix, folder, "--uninstall").status == 0)
             let left = try FileManager.default.subpathsOfDirectory(atPath: prefix)
             #expect(left.sorted() == ["etc", "etc/pingd", "etc/pingd/pingd.yaml"])
             #expect(try folder.text(of: "prefix/etc/pingd/pingd.yaml") == "name: mine\n")
         }
 
-        @Test func `the archive of a release is installed without a compiler`() async throws {
+        @Test func `the archive of a release is installed without a compiler`() throws {
             let folder = try ScratchFolder()
             try folder.linkBuild()
             let (first, second) = (folder.path + "/pingd-1", folder.path + "/second")
-            #expect(try await install(first, folder, "--built").status == 0)
+            #expect(try install(first, folder, "--built").status == 0)
             let archive = folder.path + "/pingd.tar"
             let arguments = ["-C", folder.path, "-cf", archive, "pingd-1"]
-            let packed = try await Command.run("tar", arguments)
+            let packed = try TestProgram(installed: "tar").run(arguments)
             #expect(packed.status == 0)
-            #expect(try await install(second, folder, "--archive", archive).status == 0)
-            let version = try await Command.run("\(second)/bin/pingd", ["--version"])
+            #expect(try install(second, folder, "--archive", archive).status == 0)
+            let version = try TestProgram(installed: "\(second)/bin/pingd").run(["--version"])
             #expect(version.status == 0)
             let unit = try folder.text(of: "second/lib/systemd/system/pingd.service")
             #expect(unit.contains("ExecStart=\(second)/bin/pingd "))
-            #expect(try await install(second, folder, "--uninstall").status == 0)
+            #expect(try install(second, folder, "--uninstall").status == 0)
         }
 
         private func install(
             _ prefix: String,
             _ folder: ScratchFolder,
             _ action: String...
-        ) async throws -> Command {
-            let script = Packaging.file("../install")
-            let done = try await Command.run(
-                "env",
+        ) throws -> TestProgram.Outcome {
+            let script = Installation.packagingFile("../install")
+            let done = try TestProgram(installed: "env").run(
                 ["PINGD_SCRATCH=\(folder.path)", script, "--prefix", prefix] + action,
                 within: .seconds(120)
             )
             #expect(done.errors == "")
             return done
         }
+    }
+}
+
+/// A folder of the test.
+private struct ScratchFolder {
+    let path: String
+
+    init() throws { path = try Temporary.folder().path }
+
+    /// Makes it look like the folder of a release build, with the programs under test.
+    func linkBuild() throws {
+        let checkouts = TestProgram.folder.appending(path: "../../checkouts").standardized
+        for (name, target) in [("release", TestProgram.folder), ("checkouts", checkouts)] {
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(path)/\(name)",
+                withDestinationPath: target.path
+            )
+        }
+    }
+
+    func text(of file: String) throws -> String {
+        try String(contentsOfFile: "\(path)/\(file)", encoding: .utf8)
     }
 }

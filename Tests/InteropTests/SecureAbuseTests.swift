@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
+import TestSupport
 import Testing
 
 extension RealPrograms {
     /// The abuse of `HTTPAbuseTests`, over TLS.
     @Suite struct SecureAbuseTests {
-        @Test func `clients that drip their heads over TLS are told that it takes too long`()
-            async throws
+        @Test func `clients that drip their heads over TLS are told that it takes too long`() throws
         {
-            let counters = try await Siege.lay(["--http-header-timeout", "2s"], isSecure: true) {
+            let counters = try Siege.lay(["--http-header-timeout", "2s"], isSecure: true) {
                 siege in
                 let clients = try (0..<200).map { _ in try siege.client() }
                 let head = Array("GET / HTTP/1.1\r\nHost: localhost\r\nX: ".utf8)
@@ -21,8 +22,8 @@ extension RealPrograms {
             #expect(counters["http-timeouts"] == 200)
         }
 
-        @Test func `1,000 idle TLS connections keep nobody from being served`() async throws {
-            try await Siege.lay(isSecure: true) { siege in
+        @Test func `1,000 idle TLS connections keep nobody from being served`() throws {
+            try Siege.lay(isSecure: true) { siege in
                 let clients = try (0..<1_000).map { _ in try siege.client() }
                 #expect(try siege.figure("http-connections") == 1_002)
                 clients.read(withinMilliseconds: 0)
@@ -30,11 +31,9 @@ extension RealPrograms {
             }
         }
 
-        @Test func `connections to a TLS port that come and go leave nothing behind`()
-            async throws
-        {
-            try await Siege.lay(isSecure: true) { siege in
-                var noise = Noise(seed: 5)
+        @Test func `connections to a TLS port that come and go leave nothing behind`() throws {
+            try Siege.lay(isSecure: true) { siege in
+                var noise = SplitMix64(seed: 5)
                 for number in 0..<2_000 {
                     switch number % 4 {
                     case 0: _ = try siege.client(net: 1 + number % 8)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 extension RealPrograms {
@@ -11,27 +12,21 @@ extension RealPrograms {
             let folder: String
             let url: String
 
-            init(_ scene: Scene, asksForCertificates: Bool) async throws {
-                folder = try scene.directory().path
-                let made = try await Place.loopback.run(
-                    Installation.pingctl,
-                    ["tls", "init", "node1", "--client", "admin", "--folder", folder]
+            init(asksForCertificates: Bool) throws {
+                folder = try Temporary.folder().path
+                let made = try TestProgram("pingctl").run(
+                    [
+                        "tls", "init", "node1", "--client", "admin", "--folder", folder,
+                    ]
                 )
                 try #require(made.status == 0, "\(made.errors)")
-                let port = FreePorts.one()
-                url = "https://localhost:\(port)"
-                let authority = ["--http-tls-client-ca", folder + "/ca.pem"]
-                let child = try Child(
-                    Installation.pingd,
-                    [
-                        "--name", "node1", "--bind", "127.0.0.1:\(FreePorts.one())",
-                        "--http", "127.0.0.1:\(port)", "--http-tls-cert", folder + "/node1.pem",
-                    ] + (asksForCertificates ? authority : [])
+                let authority =
+                    asksForCertificates ? ["--http-tls-client-ca", folder + "/ca.pem"] : []
+                let node = try NodeProcess(
+                    "node1",
+                    ["--http-tls-cert", folder + "/node1.pem"] + authority
                 )
-                scene.keep(child)
-                _ = try await child.errors.first("the API", within: .seconds(20)) {
-                    $0.contains("HTTP API is listening") ? $0 : nil
-                }
+                url = "https://localhost:\(node.httpPort)"
             }
         }
 
@@ -71,74 +66,64 @@ extension RealPrograms {
             ),
         ]
 
-        @Test(arguments: programs.indices.filter { Installation.hasInPath(programs[$0].name) })
-        func `a client of another language is served over TLS`(index: Int) async throws {
+        @Test(arguments: programs.indices.filter { TestRun.has(programs[$0].name) })
+        func `a client of another language is served over TLS`(index: Int) throws {
             let program = Self.programs[index]
-            try await Scene.play { scene in
-                let node = try await Guarded(scene, asksForCertificates: true)
-                let shell = program.name == "curl" ? "sh" : program.name
-                let answer = try await Place.loopback.run(
-                    shell,
-                    program.arguments + [node.url, node.folder]
-                )
-                #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
-            }
+            let node = try Guarded(asksForCertificates: true)
+            let shell = program.name == "curl" ? "sh" : program.name
+            let answer = try TestProgram(installed: shell).run(
+                program.arguments + [node.url, node.folder]
+            )
+            #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
         }
 
-        @Test(.enabled(if: Installation.hasInPath("go")))
-        func `a client in Go is served over TLS`() async throws {
-            try await Scene.play { scene in
-                let node = try await Guarded(scene, asksForCertificates: true)
-                let source = node.folder + "/client.go"
-                try Self.goClient.write(toFile: source, atomically: true, encoding: .utf8)
-                let answer = try await Place.loopback.run(
-                    "env",
-                    [
-                        "HOME=\(node.folder)", "GO111MODULE=off", "go", "run", source, node.url,
-                        node.folder,
-                    ],
-                    within: .seconds(120)
-                )
-                #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
-            }
+        @Test(.enabled(if: TestRun.has("go")))
+        func `a client in Go is served over TLS`() throws {
+            let node = try Guarded(asksForCertificates: true)
+            let source = node.folder + "/client.go"
+            try Self.goClient.write(toFile: source, atomically: true, encoding: .utf8)
+            let answer = try TestProgram(installed: "env").run(
+                [
+                    "HOME=\(node.folder)", "GO111MODULE=off", "go", "run", source, node.url,
+                    node.folder,
+                ],
+                within: .seconds(120)
+            )
+            #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
         }
 
-        @Test(.enabled(if: Installation.hasInPath("javac")))
-        func `a client in Java is served over TLS`() async throws {
-            try await Scene.play { scene in
-                let node = try await Guarded(scene, asksForCertificates: true)
-                let source = node.folder + "/Client.java"
-                try Self.javaClient.write(toFile: source, atomically: true, encoding: .utf8)
-                let (own, store) = (node.folder + "/admin.pem", node.folder + "/admin.p12")
-                let converted = try await Place.loopback.run(
-                    "openssl",
-                    ["pkcs12", "-export", "-in", own, "-out", store, "-passout", "pass:pingd"]
-                )
-                #expect(converted.status == 0, "\(converted.errors)")
-                let answer = try await Place.loopback.run(
-                    "java",
-                    [source, node.url, node.folder],
-                    within: .seconds(120)
-                )
-                #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
-            }
+        @Test(.enabled(if: TestRun.has("javac")))
+        func `a client in Java is served over TLS`() throws {
+            let node = try Guarded(asksForCertificates: true)
+            let source = node.folder + "/Client.java"
+            try Self.javaClient.write(toFile: source, atomically: true, encoding: .utf8)
+            let (own, store) = (node.folder + "/admin.pem", node.folder + "/admin.p12")
+            let converted = try TestProgram(installed: "openssl").run(
+                [
+                    "pkcs12", "-export", "-in", own, "-out", store, "-passout", "pass:pingd",
+                ]
+            )
+            #expect(converted.status == 0, "\(converted.errors)")
+            let answer = try TestProgram(installed: "java").run(
+                [source, node.url, node.folder],
+                within: .seconds(120)
+            )
+            #expect(answer.output.contains(#""name":"node1""#), "\(answer.errors)")
         }
 
-        @Test(.enabled(if: Installation.hasChromium))
-        func `the dashboard shows the members over TLS`() async throws {
-            try await Scene.play { scene in
-                let node = try await Guarded(scene, asksForCertificates: false)
-                let page = try await BrowserPage(in: scene)
-                // The browser has a store of authorities of its own.
-                try await page.order("Security.setIgnoreCertificateErrors", ["ignore": true])
-                try await page.go(to: node.url)
-                try await page.waits(
-                    "the node",
-                    until: "document.body && document.body.textContent.includes('node1')"
-                )
-                #expect(try await page.value("location.protocol") == "https:")
-                try await page.close()
-            }
+        @Test(.enabled(if: TestRun.has("chromium")))
+        func `the dashboard shows the members over TLS`() throws {
+            let node = try Guarded(asksForCertificates: false)
+            let page = try BrowserPage()
+            // The browser has a store of authorities of its own.
+            try page.order("Security.setIgnoreCertificateErrors", ["ignore": true])
+            try page.go(to: node.url)
+            try page.waits(
+                "the node",
+                until: "document.body && document.body.textContent.includes('node1')"
+            )
+            #expect(try page.value("location.protocol") == "https:")
+            try page.close()
         }
 
         private static let javaClient = """

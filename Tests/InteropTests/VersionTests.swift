@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Glibc
+import TestSupport
 import Testing
 
 extension RealPrograms {
     /// Whatever two nodes may differ in, by settings or by age, and still be one cluster.
-    @Suite(.enabled(if: Installation.hasGoPeer, "no Go peer: run scripts/test"))
+    @Suite(.enabled(if: Installation.hasGoPeer, "no Go peer: scripts/test --peers"))
     struct VersionTests {
         /// Who speaks which protocol version; the Go library knows 1 to 5 as well, and speaks 2.
         struct Versions: CustomTestStringConvertible, Sendable {
@@ -26,124 +28,114 @@ extension RealPrograms {
         func `nodes of different protocol versions are one cluster`(
             versions: Versions,
             pingdJoins: Bool
-        ) async throws {
-            try await Scene.play { scene in
-                let (swift, go) = try await Self.pair(
-                    scene,
-                    ours: ["--protocol-version", "\(versions.ours)"],
-                    theirs: ["-protocol", "\(versions.theirs)"],
-                    at: Place(host: "127.0.0.2"),
-                    pingdJoins: pingdJoins
-                )
-                try await Self.expectCluster(swift, go)
-                let listed = try await go.members().first { $0.name == "swift1" }
-                #expect(listed?.pcur == versions.ours)
-            }
+        ) throws {
+            let (swift, go) = try Self.pair(
+                ours: ["--protocol-version", "\(versions.ours)"],
+                theirs: ["-protocol", "\(versions.theirs)"],
+                at: Place(host: "127.0.0.2"),
+                pingdJoins: pingdJoins
+            )
+            try Self.expectCluster(swift, go)
+            let listed = try go.members().first { $0.name == "swift1" }
+            #expect(listed?.pcur == versions.ours)
         }
 
         @Test(arguments: [true, false], [true, false])
         func `each side may compress or not`(ours: Bool, theirs: Bool) async throws {
             for pingdJoins in [true, false] {
-                try await Scene.play { scene in
-                    let (swift, go) = try await Self.pair(
-                        scene,
+                try await TestScope.run {
+                    let (swift, go) = try Self.pair(
                         ours: ours ? [] : ["--no-compression"],
                         theirs: ["-compress=\(theirs)", "-user-state", Self.largeState],
                         pingdJoins: pingdJoins
                     )
-                    try await Self.expectCluster(swift, go)
-                    let first = try await GoTable.firstByte(of: swift.port)
+                    try Self.expectCluster(swift, go)
+                    let first = try GoTable.firstByte(of: swift.port)
                     #expect(first == (ours ? 0x09 : 0x06), "a compressed or a plain push/pull")
-                    #expect(try await GoTable.firstByte(of: go.port) == (theirs ? 0x09 : 0x06))
+                    #expect(try GoTable.firstByte(of: go.port) == (theirs ? 0x09 : 0x06))
                 }
             }
         }
 
         @Test(arguments: [true, false])
-        func `a cluster may speak IPv6`(pingdJoins: Bool) async throws {
-            try await Scene.play { scene in
-                let (swift, go) = try await Self.pair(
-                    scene,
-                    at: .loopback6,
-                    from: .loopback6,
-                    pingdJoins: pingdJoins
-                )
-                try await Self.expectCluster(swift, go)
-                #expect(try await swift.members()["go1"]?.address == go.address)
-                #expect(try await go.members().map(\.addr) == ["::1", "::1"])
-                let mark = go.mark
-                swift.child.signal(SIGTERM)
-                try await go.event("leave", of: "swift1", from: mark)
-            }
+        func `a cluster may speak IPv6`(pingdJoins: Bool) throws {
+            let (swift, go) = try Self.pair(
+                at: .loopback6,
+                from: .loopback6,
+                pingdJoins: pingdJoins
+            )
+            try Self.expectCluster(swift, go)
+            #expect(try swift.members()["go1"]?.address == go.address)
+            #expect(try go.members().map(\.addr) == ["::1", "::1"])
+            let mark = go.mark
+            swift.program.send(signal: SIGTERM)
+            try go.event("leave", of: "swift1", from: mark)
         }
 
         /// Application state of a stock node is as long as it likes, up to 20 MiB (protocol §6.2).
         @Test(arguments: [true, false], [true, false])
-        func `a push/pull may carry megabytes`(pingdJoins: Bool, compressed: Bool) async throws {
-            try await Scene.play { scene in
-                // A debug build takes longer than the local profile's second to unfold the state.
-                let go = try await scene.goPeer(
-                    "go1",
-                    ["-compress=\(compressed)", "-tcp-timeout=60s"]
-                )
-                var order = GoPeer.Order(cmd: "set_state")
-                var noise = Noise(seed: 6)
-                order.data = .init(noise.bytes(6 << 20))
-                #expect(try await go.run(order).ok == true)
-                if pingdJoins {
-                    let swift = try await scene.pingd("swift1", ["--join", go.address])
-                    try await Self.expectCluster(swift, go)
-                } else {
-                    let swift = try await scene.pingd("swift1")
-                    let joined = try await go.run(GoPeer.Order(cmd: "join", addrs: [swift.address]))
-                    #expect(joined.contacted == 1)
-                    try await Self.expectCluster(swift, go)
-                }
+        func `a push/pull may carry megabytes`(pingdJoins: Bool, compressed: Bool) throws {
+            // A debug build takes longer than the local profile's second to unfold the state.
+            let go = try GoPeer.start(
+                "go1",
+                ["-compress=\(compressed)", "-tcp-timeout=60s"]
+            )
+            var order = GoPeer.Order(cmd: "set_state")
+            var noise = SplitMix64(seed: 6)
+            order.data = .init(noise.bytes(6 << 20))
+            #expect(try go.run(order).ok == true)
+            if pingdJoins {
+                let swift = try NodeProcess.local("swift1", ["--join", go.address])
+                try Self.expectCluster(swift, go)
+            } else {
+                let swift = try NodeProcess.local("swift1")
+                let joined = try go.run(GoPeer.Order(cmd: "join", addrs: [swift.address]))
+                #expect(joined.contacted == 1)
+                try Self.expectCluster(swift, go)
             }
         }
 
-        // MARK: Scenes
+        // MARK: Clusters
 
         private static let largeState = String(repeating: "state of an application ", count: 4_000)
 
         private static func pair(
-            _ scene: Scene,
             ours: [String] = [],
             theirs: [String] = [],
             at place: Place = .loopback,
             from otherPlace: Place = .loopback,
             pingdJoins: Bool
-        ) async throws -> (Pingd, GoPeer) {
-            let port = FreePorts.one()
-            let otherPort = place.host == otherPlace.host ? FreePorts.one() : port
+        ) throws -> (NodeProcess, GoPeer) {
+            let port = TestPort.next()
+            let otherPort = place.host == otherPlace.host ? TestPort.next() : port
             if pingdJoins {
-                let go = try await scene.goPeer("go1", theirs, at: otherPlace, port: otherPort)
+                let go = try GoPeer.start("go1", theirs, at: otherPlace, port: otherPort)
                 let flags = ours + ["--join", go.address]
-                return (try await scene.pingd("swift1", flags, at: place, port: port), go)
+                return (try NodeProcess.local("swift1", flags, at: place, port: port), go)
             }
-            let swift = try await scene.pingd("swift1", ours, at: place, port: port)
+            let swift = try NodeProcess.local("swift1", ours, at: place, port: port)
             let flags = theirs + ["-join", swift.address]
-            return (swift, try await scene.goPeer("go1", flags, at: otherPlace, port: otherPort))
+            return (swift, try GoPeer.start("go1", flags, at: otherPlace, port: otherPort))
         }
 
         /// They know each other, and what one says the other hears, as stream and as packet.
-        private static func expectCluster(_ swift: Pingd, _ go: GoPeer) async throws {
-            try await go.event("join", of: "swift1")
-            try await swift.sees(alive: "go1", "swift1")
+        private static func expectCluster(_ swift: NodeProcess, _ go: GoPeer) throws {
+            try go.event("join", of: "swift1")
+            try swift.sees(alive: "go1", "swift1")
             for (value, reliable) in [(10, true), (20, false)] {
                 let mark = go.mark
                 let ping = Array(#"{"key":"ping","value":\#(value)}"#.utf8)
-                try await go.send(ping, to: "swift1", reliable: reliable)
-                try await swift.prints("received msg: key=ping value=\(value)")
-                try await go.message(
+                try go.send(ping, to: "swift1", reliable: reliable)
+                try swift.prints("received msg: key=ping value=\(value)")
+                try go.message(
                     Array(#"{"key":"pong","value":\#(value + 1)}"#.utf8),
                     from: mark
                 )
-                let sent = try await swift.send(
+                let sent = try swift.send(
                     json: #"{"text":"\#(value)","reliable":\#(reliable)}"#
                 )
                 #expect(sent.sent == 1)
-                try await go.message(Array("\(value)".utf8), from: mark)
+                try go.message(Array("\(value)".utf8), from: mark)
             }
             #expect(swift.warnings == [])
         }

@@ -2,10 +2,10 @@
 
 import Determinism
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct JSONReaderTests {
+@Suite(.scoped) struct JSONReaderTests {
     private func check(_ bytes: [UInt8], depth: Int = 32) throws(JSONError) {
         var reader = JSONReader(bytes, maximumDepth: depth)
         try reader.skip()

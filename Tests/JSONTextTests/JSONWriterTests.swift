@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct JSONWriterTests {
+@Suite(.scoped) struct JSONWriterTests {
     private func text(_ build: (inout JSONWriter) -> Void) -> String {
         var writer = JSONWriter()
         build(&writer)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// Copies of a running journal, and data directories that are not where they were.
-@Suite(.threadPool)
+@Suite(.scoped)
 struct BackupTests {
     private let folder: Folder
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// What becomes of the journal's time when the machine's time of day is wrong, or is corrected.
-@Suite(.threadPool) struct ClockTests {
+@Suite(.scoped) struct ClockTests {
     private let folder: Folder
     private static let day: Int64 = 24 * 3_600_000
 

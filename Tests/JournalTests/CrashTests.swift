@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Determinism
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// A process that writes to a journal is killed, again and again.
-@Suite(.threadPool)
+@Suite(.scoped)
 struct CrashTests {
-    private static let isLong = ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
+    private static let isLong = TestRun.isLong
     private static let kills = isLong ? 200 : 20
     private static let stream: UInt64 = 41
 
@@ -22,7 +21,7 @@ struct CrashTests {
     @Test func `everything that was acknowledged is there exactly once after every kill`()
         async throws
     {
-        let writer = try BuiltProgram("journal-writer")
+        let writer = try TestProgram("journal-writer")
         var chance = SplitMix64(seed: 20_261)
         // By the child's own number: the number in the inbox that it was told.
         var acknowledged: [UInt64: UInt64] = [:]

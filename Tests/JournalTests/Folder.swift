@@ -2,6 +2,7 @@
 
 import Foundation
 import Synchronization
+import TestSupport
 
 @testable import Journal
 
@@ -32,13 +33,9 @@ final class Folder {
     }
 
     init() throws {
-        let folder = FileManager.default.temporaryDirectory
-            .appending(path: "pingd-journal-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: false)
+        let folder = try Temporary.folder()
         path = folder.path()
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
 
     var data: String { path + "/data" }
     var database: String { data + "/journal.sqlite" }
@@ -175,11 +172,4 @@ extension JournalOperation {
 
 extension Connection {
     func execute(_ sql: String) throws { try runAll(sql) }
-}
-
-/// Whether this test may have a disk of its own.
-enum Mounts {
-    static let areThere =
-        ProcessInfo.processInfo.environment["PINGD_REQUIRE_PEERS"] == "1"
-        || geteuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/unshare")
 }

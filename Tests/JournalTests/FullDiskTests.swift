@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// A small disk of the test's own, which it takes root to mount; nothing of it is left.
 @Suite(
-    .threadPool,
-    .enabled(if: Mounts.areThere, "needs root, and unshare of the package util-linux")
+    .scoped,
+    .whenAsked,
+    .enabled(if: TestRun.hasNamespaces, "needs root, and unshare of the package util-linux")
 )
 struct FullDiskTests {
     private let folder: Folder
@@ -20,11 +20,11 @@ struct FullDiskTests {
     @Test func `a full disk loses nothing that was acknowledged, and work goes on with room`()
         throws
     {
-        let writer = try BuiltProgram("journal-writer")
+        let writer = try TestProgram("journal-writer")
         let script = """
             mount --make-rprivate / && mount -t tmpfs -o size=2m tmpfs "$1" && exec "$2" fill "$1"
             """
-        let outcome = try BuiltProgram(path: "/usr/bin/unshare").run(
+        let outcome = try TestProgram(path: "/usr/bin/unshare").run(
             ["--mount", "sh", "-c", script, "sh", folder.path, writer.path],
             environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
         )

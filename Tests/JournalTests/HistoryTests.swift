@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// What the journal stores of members that are gone.
-@Suite(.threadPool)
+@Suite(.scoped)
 struct HistoryTests {
     private let folder: Folder
 
@@ -65,8 +65,7 @@ struct HistoryTests {
 
     @Test(arguments: ["journal-v1", "journal-v2"])
     func `a journal of an earlier format begins an empty history`(format: String) async throws {
-        let released = URL(filePath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().appending(path: "Released/\(format)/data")
+        let released = Repository.file("Tests/Released/\(format)/data")
         try FileManager.default.copyItem(atPath: released.path(), toPath: folder.data)
         try await folder.once { journal async throws in
             #expect(try await journal.perform(.history()).isEmpty)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
-@Suite(.threadPool)
+@Suite(.scoped)
 struct KeyTests {
     private static let body = [UInt8](repeating: 1, count: 32)
     private static let other = [UInt8](repeating: 2, count: 32)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
-@Suite(.threadPool)
+@Suite(.scoped)
 struct MemberTests {
     private let folder: Folder
 

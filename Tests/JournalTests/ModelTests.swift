@@ -2,15 +2,15 @@
 
 import Determinism
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
 /// A journal and its model are asked the same at random, and must answer the same.
-@Suite(.threadPool)
+@Suite(.scoped)
 struct ModelTests {
-    private static let isLong = ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
+    private static let isLong = TestRun.isLong
     private static let steps = isLong ? 20_000 : 1_500
     private static var seeds: [UInt64] {
         let hash = ProcessInfo.processInfo.environment["PINGD_COMMIT"] ?? ""

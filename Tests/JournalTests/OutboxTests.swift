@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
-@Suite(.threadPool)
+@Suite(.scoped)
 struct OutboxTests {
     private let folder: Folder
 

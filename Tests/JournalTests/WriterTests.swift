@@ -2,12 +2,12 @@
 
 import Dispatch
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Journal
 
-@Suite(.threadPool)
+@Suite(.scoped)
 struct WriterTests {
     private let folder: Folder
 

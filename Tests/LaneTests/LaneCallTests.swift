@@ -2,11 +2,11 @@
 
 import Determinism
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
 /// Calls, answers and bodies over a lane.
-@Suite(.threadPool) struct LaneCallTests {
+@Suite(.scoped) struct LaneCallTests {
     private func firstCall(_ events: [LaneEvent]) -> LaneCall? {
         for case .call(let call) in events { return call }
         return nil

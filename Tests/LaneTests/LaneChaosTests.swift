@@ -2,14 +2,14 @@
 
 import Foundation
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
 /// Nothing is lost, doubled or out of order, whatever happens to the connections.
 ///
 /// A few hundred seeds; `PINGD_LONG_TESTS=1` makes it 5,000.
-@Suite(.threadPool) struct LaneChaosTests {
-    private static let isLong = ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
+@Suite(.scoped) struct LaneChaosTests {
+    private static let isLong = TestRun.isLong
 
     @Test func `whatever is cut, repeated and restarted, each message comes once and in order`() {
         var (cuts, restarts, messages, answers) = (0, 0, 0, 0)

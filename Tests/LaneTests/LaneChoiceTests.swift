@@ -2,12 +2,12 @@
 
 import Determinism
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// Who uses a lane, and who is left alone.
-@Suite(.threadPool) struct LaneChoiceTests {
+@Suite(.scoped) struct LaneChoiceTests {
     private let incarnation: Incarnation = 3
     private let capable = LaneCapability(metadata: Array(#"{"pingd":{"v":1}}"#.utf8))
 

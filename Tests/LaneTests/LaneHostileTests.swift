@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import WireSecurity
 
@@ -9,7 +9,7 @@ import WireSecurity
 @testable import Wire
 
 /// Peers that lie, recordings that are played again, and strangers without the key.
-@Suite(.threadPool) struct LaneHostileTests {
+@Suite(.scoped) struct LaneHostileTests {
     private func receipt(_ number: UInt64, _ sender: LaneNode) -> LanePosition {
         LanePosition(epoch: sender.lane.epoch, number: number)
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Messaging
 
 /// A node whose journal knows the last message of a lane, and not the calls that came after it,
 /// restarts.
-@Suite(.threadPool) struct LaneRestartTests {
+@Suite(.scoped) struct LaneRestartTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
         events.compactMap { if case .message(_, let bytes) = $0 { bytes } else { nil } }
     }

@@ -2,12 +2,12 @@
 
 import Determinism
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// What two nodes hear of each other over a lane.
-@Suite(.threadPool) struct LaneTests {
+@Suite(.scoped) struct LaneTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
         events.compactMap { if case .message(_, let bytes) = $0 { bytes } else { nil } }
     }
@@ -242,7 +242,7 @@ import Wire
 }
 
 /// What is taken back before it was said, and what a node says of its lanes.
-@Suite(.threadPool) struct LaneWithdrawalTests {
+@Suite(.scoped) struct LaneWithdrawalTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
         events.compactMap { if case .message(_, let payload) = $0 { payload } else { nil } }
     }

@@ -2,7 +2,7 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Messaging
@@ -10,7 +10,7 @@ import Testing
 @testable import WireSecurity
 
 /// The bytes are those that docs/lane-protocol.md says, as another hand has made them.
-@Suite(.threadPool) struct LaneVectorTests {
+@Suite(.scoped) struct LaneVectorTests {
     private static let vectors = LaneVectors.file
     private static let random = (dialer: UInt8(0xD1), acceptor: UInt8(0xAC))
     private static let label = [UInt8](vectors.label.utf8)
@@ -233,7 +233,7 @@ struct LaneVectors: Decodable {
 }
 
 /// Keys and records are those that docs/lane-protocol.md §5 says, under each key of a connection.
-@Suite(.threadPool) struct RecordVectorTests {
+@Suite(.scoped) struct RecordVectorTests {
     private static let vectors = LaneVectors.file
 
     private func cipher(

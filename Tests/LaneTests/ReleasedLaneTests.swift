@@ -4,7 +4,7 @@ import CapturedVectors
 import Determinism
 import Foundation
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -12,7 +12,7 @@ import Wire
 ///
 /// `Tests/Released/lanes.json` has every byte of it. Both sides are given what the released node
 /// wrote, and must write what it did: so nodes of both versions can share a cluster.
-@Suite(.threadPool, .serialized) struct ReleasedLaneTests {
+@Suite(.scoped, .serialized) struct ReleasedLaneTests {
     @Test(arguments: [false, true])
     func `a node talks to a released one as that did to its like`(sealed: Bool) throws {
         let talk = try ReleasedTalk(sealed: sealed)
@@ -82,8 +82,7 @@ private final class ReleasedTalk {
         let hex: String
     }
 
-    private static let file = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().appending(path: "Released/lanes.json")
+    private static let file = Repository.file("Tests/Released/lanes.json")
 
     let a = LaneNode("a", to: "b", seed: 1)
     let b = LaneNode("b", to: "a", seed: 2)

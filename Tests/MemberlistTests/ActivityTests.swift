@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// What a node tells of itself every 10 s, for charts.
-@Suite(.threadPool) struct ActivityTests {
+@Suite(.scoped) struct ActivityTests {
     @Test func `an activity has the round trips since the last one, and all that was sent`()
         async throws
     {
@@ -15,7 +15,7 @@ import Testing
         let heard = Mutex<[NodeActivity]>([])
         first.whenMeasured { activity in heard.withLock { $0.append(activity) } }
         let probes = first.probes
-        try await within(Cluster.patience) {
+        try await within {
             for try await _ in probes { return }
         }
         _ = try await first.send([1], to: .named(["second"]))

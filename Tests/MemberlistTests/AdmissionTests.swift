@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Who may be a member: networks, names, labels.
-@Suite(.threadPool) struct AdmissionTests {
+@Suite(.scoped) struct AdmissionTests {
     private func count(_ name: String, _ node: Node) async -> UInt64 {
         await node.report()?.counters.first { $0.name == name }?.value ?? 0
     }
@@ -20,7 +20,6 @@ import Testing
         try await first.waits { $0.member(named: "inside")?.state == .alive }
         #expect(first.snapshot.member(named: "outside") == nil)
         #expect(await count("dropped-address-not-allowed", first) > 0)
-        for node in [first, outside, inside] { await node.shutdown() }
     }
 
     @Test func `a node whose own address is not allowed does not start`() async throws {
@@ -43,8 +42,6 @@ import Testing
         #expect(named == JoinReport(contacted: 1, failures: []))
         // Their probes name each other: both stay alive, although pings without names are dropped.
         try await first.waits { $0.member(named: "second")?.state == .alive }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test(.unlabelled)
@@ -63,7 +60,6 @@ import Testing
         #expect(await plain.join([skipping.boundAddress]).contacted == 1)
         // What it sends is labelled all the same, and its answers never are.
         #expect(await skipping.join([labelled.boundAddress]).contacted == 1)
-        for node in [skipping, labelled, plain] { await node.shutdown() }
     }
 
     @Test func `a reader that falls behind by more than was allowed is told so`() async throws {
@@ -80,6 +76,5 @@ import Testing
             #expect(error == .fellBehind(limit: 2))
         }
         #expect(read == [[0], [1]])
-        await node.shutdown()
     }
 }

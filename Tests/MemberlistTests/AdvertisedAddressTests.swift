@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
-@Suite(.threadPool) struct AdvertisedAddressTests {
+@Suite(.scoped) struct AdvertisedAddressTests {
     @Test(arguments: [
         ("10.1.2.3", true), ("172.16.0.1", true), ("172.32.0.1", false), ("192.168.9.9", true),
         ("100.64.0.1", true), ("100.128.0.1", false), ("169.254.1.1", true), ("8.8.8.8", false),
@@ -115,7 +115,7 @@ import Wire
 }
 
 /// Members gossip link-local addresses without the interface, which a socket needs.
-@Suite(.threadPool) struct LinkZoneTests {
+@Suite(.scoped) struct LinkZoneTests {
     private func address(_ text: String, zone: UInt32 = 0) throws -> SocketAddress {
         let plain = try #require(SocketAddress(literal: text, port: 7_946))
         guard case .ipv6(let high, let low, let port, _) = plain else { return plain }
@@ -178,6 +178,5 @@ import Wire
                 "a link-local address needs its interface: write fe80::1%eth0"
             ]
         )
-        await node.shutdown()
     }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Serf
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// Broadcasts between nodes (protocol §12.3), and leaving as Serf expects it (protocol §22.2).
-@Suite(.threadPool) struct BroadcastTests {
+@Suite(.scoped) struct BroadcastTests {
     /// The first message of `node`, after what `cause` does, that `wanted` accepts.
     private func message(
         at node: Node,
@@ -17,7 +17,7 @@ import Wire
     ) async throws -> ReceivedMessage? {
         let messages = node.messages
         try await cause()
-        return try await within(Cluster.patience) {
+        return try await within {
             for try await message in messages where wanted(message.payload) { return message }
             return nil
         }
@@ -31,7 +31,6 @@ import Wire
         }
         #expect(message?.payload == Array("hello".utf8))
         #expect(message?.path == .packet)
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `alone there is nobody to tell`() async throws {
@@ -43,13 +42,12 @@ import Wire
     }
 
     @Test func `a newer broadcast of that name ends the wait for the older`() async throws {
-        let (first, second) = try await Cluster.pair()
+        let (first, _) = try await Cluster.pair()
         async let older = first.broadcast([1], name: "key")
         async let newer = first.broadcast([2], name: "key")
         let outcomes = try await [older, newer]
         #expect(outcomes.filter { $0 == .replaced }.count == 1)
         #expect(outcomes.filter { $0 == .told }.count == 1)
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `the limit is what a packet holds beside label and encryption`() async throws {
@@ -92,7 +90,6 @@ import Wire
         }
         #expect(told != nil)
         try await second.waits { $0.member(named: "first")?.state == .left }
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `two updates of metadata are waited for one by one`() async throws {
@@ -102,6 +99,5 @@ import Wire
         _ = try await (older, newer)
         let latest = try #require(first.snapshot.member(named: "first"))
         try await second.waits { $0.member(named: "first")?.metadata == latest.metadata }
-        for node in [first, second] { await node.shutdown() }
     }
 }

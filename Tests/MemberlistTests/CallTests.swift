@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 @testable import Messaging
 
 /// Calls between nodes on sockets, and of a node to itself.
-@Suite(.threadPool) struct CallTests {
+@Suite(.scoped) struct CallTests {
     /// What one end has heard.
     final class Heard: Sendable {
         let events: AsyncStream<CallEvent>
@@ -76,11 +76,11 @@ import Testing
 
     @Test(arguments: [false, true], ["first", "second"])
     func `ping and echo are answered`(isSealed: Bool, target: String) async throws {
-        let (first, second) = try await LaneNodeTests.pair {
+        let (first, _) = try await LaneNodeTests.pair {
             if isSealed { $0.keys = [LaneNodeTests.key] }
         }
         let body = Pattern.bytes(5_000_000)
-        try await within(Cluster.patience) {
+        try await within {
             let ping = CallOrder(target, "ping", body: [], timeout: nil)
             let pingAnswer = try await Self.call(first, ping)
             #expect(pingAnswer == Answer(status: .ok))
@@ -99,13 +99,11 @@ import Testing
             let answer = try await Self.call(first, streamed, pieces: pieces)
             #expect(answer == Answer(status: .ok, body: body))
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a thousand calls at once are all answered`() async throws {
-        let (first, second) = try await LaneNodeTests.pair()
-        try await within(Cluster.patience) {
+        let (first, _) = try await LaneNodeTests.pair()
+        try await within {
             try await withThrowingTaskGroup(of: Bool.self) { group in
                 for number in 0..<1_000 {
                     group.addTask {
@@ -117,8 +115,6 @@ import Testing
                 for try await isRight in group { #expect(isRight) }
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `who cannot be called is said`() async throws {
@@ -135,7 +131,7 @@ import Testing
                 Answer(failure: .tooLarge(bytes: 256, limit: 255))
             ),
         ]
-        try await within(Cluster.patience) {
+        try await within {
             for (member, method, answer) in cases {
                 let order = CallOrder(member, method, body: [], timeout: .seconds(10))
                 let orderAnswer = try await Self.call(first, order)
@@ -147,7 +143,7 @@ import Testing
         }
         await second.shutdown()
         try await first.waits { $0.member(named: "second")?.state == .dead }
-        try await within(Cluster.patience) {
+        try await within {
             let order = CallOrder("second", "ping", body: [], timeout: .seconds(10))
             let orderAnswer = try await Self.call(first, order)
             #expect(orderAnswer == Answer(failure: .memberNotAlive))
@@ -162,10 +158,10 @@ import Testing
     @Test(arguments: ["first", "second"])
     func `a call that nobody answers ends when its time is over`(target: String) async throws {
         let heard = Heard()
-        let (first, second) = try await LaneNodeTests.pair(
+        let (first, _) = try await LaneNodeTests.pair(
             Self.serving { _ in { heard.hear($0) } }
         )
-        try await within(Cluster.patience) {
+        try await within {
             let order = CallOrder(target, "wait", body: [], timeout: .milliseconds(300))
             let orderAnswer = try await Self.call(first, order)
             #expect(orderAnswer == Answer(failure: .deadline))
@@ -174,14 +170,12 @@ import Testing
                 break
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test(arguments: ["first", "second"])
     func `either side can give a call up`(target: String) async throws {
         let heard = Heard()
-        let (first, second) = try await LaneNodeTests.pair(
+        let (first, _) = try await LaneNodeTests.pair(
             Self.serving { call in
                 if call.method == "refuse" {
                     call.handle.perform(.cancel(.failed))
@@ -191,7 +185,7 @@ import Testing
                 return { heard.hear($0) }
             }
         )
-        try await within(Cluster.patience) {
+        try await within {
             let refused = CallOrder(target, "refuse", body: [], timeout: nil)
             let refusedAnswer = try await Self.call(first, refused)
             #expect(refusedAnswer == Answer(failure: .cancelled))
@@ -206,15 +200,13 @@ import Testing
                 break
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test(arguments: ["first", "second"])
     func `a reader that wants no more stops the writer and not the call`(
         target: String
     ) async throws {
-        let (first, second) = try await LaneNodeTests.pair(
+        let (first, _) = try await LaneNodeTests.pair(
             Self.serving { call in
                 { event in
                     guard case .body = event else { return }
@@ -223,14 +215,12 @@ import Testing
                 }
             }
         )
-        try await within(Cluster.patience) {
+        try await within {
             let order = CallOrder(target, "read", body: [], isStreamed: true, timeout: nil)
             let pieces = Array(repeating: Pattern.bytes(100_000), count: 100)
             let answer = try await Self.call(first, order, pieces: pieces)
             #expect(answer == Answer(status: .tooLarge, body: [7]))
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a writer waits for who reads`() async throws {
@@ -247,7 +237,7 @@ import Testing
         }
         // As much as the reader grants is taken, and no more.
         let window = LaneWindow().bodyWindowBytes
-        try await within(Cluster.patience) {
+        try await within {
             for await event in heard.events {
                 guard case .taken(let count) = event else { continue }
                 if taken.add(count, ordering: .relaxed).newValue >= window { break }
@@ -258,15 +248,13 @@ import Testing
         for _ in 0..<8 {
             exchange.perform(.write([UInt8](repeating: 1, count: 64 << 10), isLast: false))
         }
-        try await within(Cluster.patience) {
+        try await within {
             for await event in heard.events {
                 guard case .ended(let failure) = event else { continue }
                 #expect(failure == .cancelled)
                 break
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a member that ends has forgotten what it was asked`() async throws {
@@ -282,9 +270,8 @@ import Testing
         for await _ in heard.events { break }
         try await second.leave()
         await second.shutdown()
-        let ended = try await within(Cluster.patience) { try await answer.value }
+        let ended = try await within { try await answer.value }
         #expect(ended == Answer(failure: .forgotten))
-        await first.shutdown()
     }
 
     @Test func `a call ends when its member is declared dead`() async throws {
@@ -299,9 +286,8 @@ import Testing
         let answer = Task { try await Self.call(first, order) }
         for await _ in heard.events { break }
         await second.shutdown()
-        let ended = try await within(Cluster.patience) { try await answer.value }
+        let ended = try await within { try await answer.value }
         #expect(ended == Answer(failure: .forgotten))
         try await first.waits { $0.member(named: "second")?.state == .dead }
-        await first.shutdown()
     }
 }

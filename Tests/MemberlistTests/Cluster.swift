@@ -4,44 +4,21 @@ import Logging
 import Metrics
 import Reactor
 import Synchronization
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
-/// Nodes on loopback, each on a port the system chose.
+/// Nodes on loopback, which end with the test.
 enum Cluster {
-    /// How long anything may take on a machine that is busy with other tests.
-    static let patience = Duration.seconds(120)
-
     static func settings(_ name: String) -> NodeSettings {
-        var settings = NodeSettings(name: name)
-        settings.bindAddress = "127.0.0.1"
-        settings.bindPort = 0
-        settings.profile = .local
-        settings.label = TestLabel.bytes
+        var settings = NodeSettings.forTest(name)
         // A second is the rule there, and little on a machine that is busy.
-        settings.profile.tcpTimeout = patience
+        settings.profile.tcpTimeout = .waitLimit
         // A test that waits for a dead member may look late.
         settings.profile.gossipToTheDeadTime = .seconds(3_600)
         return settings
-    }
-
-    static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
-
-    private static let lastPort = Atomic<UInt16>(.random(in: 24_000..<30_000))
-
-    /// A free port for a node that ends and comes back.
-    ///
-    /// The system gives none of these to the connections of other tests: its own begin at 32768.
-    static func lastingPort() throws -> UInt16 {
-        for _ in 0..<1_000 {
-            let port = lastPort.add(1, ordering: .relaxed).newValue
-            let address = try #require(SocketAddress(literal: "127.0.0.1", port: port))
-            do { _ = try ListeningSocket.bind(to: address) } catch { continue }
-            return port
-        }
-        throw TookTooLong()
     }
 
     static func node(
@@ -50,7 +27,7 @@ enum Cluster {
     ) async throws -> Node {
         var settings = settings(name)
         change(&settings)
-        return try await Node.start(settings, logger: silent)
+        return try await Node.forTest(settings)
     }
 
     /// Two nodes that know each other.
@@ -64,47 +41,23 @@ enum Cluster {
     }
 }
 
-/// Nothing of the kind happened in time.
-struct TookTooLong: Error {}
-
 extension Node {
     /// Returns when the members are as `wanted` says.
     func waits(until wanted: @escaping @Sendable (MemberSnapshot) -> Bool) async throws {
         let (published, continuation) = AsyncStream<Void>.makeStream()
         whenPublished { continuation.yield() }
         if wanted(snapshot) { return }
-        try await within(Cluster.patience) {
+        try await within {
             for await _ in published where wanted(self.snapshot) { return }
         }
     }
 
     /// Returns when the figure `name` of its report is as `wanted` says.
     func waits(for name: String, until wanted: @escaping @Sendable (UInt64) -> Bool) async throws {
-        try await within(Cluster.patience) {
-            while let report = await self.report() {
-                let figure = (report.counters + report.queues).first { $0.name == name }
-                if wanted(figure?.value ?? 0) { return }
-                try Task.checkCancellation()
-                await Task.yield()
-            }
+        try await eventually(name) {
+            let report = try #require(await self.report(), "the node has stopped")
+            return wanted((report.counters + report.queues).first { $0.name == name }?.value ?? 0)
         }
-    }
-}
-
-/// Ends with an error when `work` takes longer than `limit`.
-func within<Value: Sendable>(
-    _ limit: Duration,
-    _ work: @escaping @Sendable () async throws -> Value
-) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value.self) { group in
-        group.addTask(operation: work)
-        group.addTask {
-            try await ContinuousClock().sleep(for: limit)
-            throw TookTooLong()
-        }
-        defer { group.cancelAll() }
-        guard let first = try await group.next() else { throw TookTooLong() }
-        return first
     }
 }
 

@@ -3,21 +3,19 @@
 import Glibc
 import Membership
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// What a user sees who prints what the library hands out.
-@Suite(.threadPool) struct DescriptionTests {
+@Suite(.scoped) struct DescriptionTests {
     @Test func `an event names the member on one line`() async throws {
         let (first, second) = try await Cluster.pair()
         let member = try #require(first.snapshot.member(named: "second"))
         let line = "\(MemberEvent.joined(member))"
         #expect(line == "joined: second \(second.boundAddress) alive")
         #expect(MemberEvent.joined(member).member == member)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a name from the network cannot play with the terminal`() {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
-@Suite(.threadPool) struct DialQueueTests {
+@Suite(.scoped) struct DialQueueTests {
     private func peer(_ number: UInt8) -> Endpoint {
         Endpoint(address: AddressBytes(10, 0, 0, number), port: 7946)
     }

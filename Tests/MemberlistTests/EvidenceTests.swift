@@ -3,14 +3,14 @@
 import Determinism
 import Reactor
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// What a node observes of members that do not answer, over real sockets.
-@Suite(.threadPool, .unlabelled) struct EvidenceTests {
+@Suite(.scoped, .unlabelled) struct EvidenceTests {
     /// The events of a node's members, in order.
     private final class Log: Sendable {
         enum Entry: Equatable {
@@ -49,13 +49,13 @@ import Wire
             _ action: () -> Void = {},
             _ find: (Entry) -> Found?
         ) async throws -> Found {
-            let end = ContinuousClock.now + Cluster.patience
+            let end = ContinuousClock.now + .waitLimit
             while ContinuousClock.now < end {
                 if let found = all.lazy.compactMap(find).first { return found }
                 action()
                 try await ContinuousClock().sleep(for: .milliseconds(10))
             }
-            throw TookTooLong()
+            throw TestFailure("it took too long")
         }
     }
 
@@ -139,7 +139,6 @@ import Wire
             default: break
             }
         }
-        await node.shutdown()
     }
 
     @Test func `a program that takes connections and says nothing has its own result`()
@@ -154,7 +153,6 @@ import Wire
         puppet.say(.alive(Alive(incarnation: 1, node: "stopped", endpoint: endpoint)))
         let probe = try await log.probe { $0.streamPing == .unanswered }
         #expect(probe.isFailed)
-        await node.shutdown()
     }
 
     @Test func `a member that answers only over TCP is alive, and its true address is told`()
@@ -172,7 +170,6 @@ import Wire
         }
         #expect(!probe.isFailed)
         for node in [node, second] { await node.shutdown() }
-        proxy.close()
     }
 
     @Test func `another key is told by packets that no key opens`() async throws {
@@ -186,7 +183,6 @@ import Wire
         try await node.removeKey(old)
         let probe = try await log.probe { $0.contact == .otherKey && $0.streamPing == .stranger }
         #expect(probe.isFailed)
-        for node in [node, second] { await node.shutdown() }
     }
 
     @Test func `a member that comes back with another key is told by its answer over TCP`()
@@ -207,7 +203,6 @@ import Wire
         let probe = try await log.probe { $0.contact == .otherKey }
         #expect(probe.isFailed)
         for node in [node, after] { await node.shutdown() }
-        proxy.close()
     }
 
     @Test func `another label is told by packets that have it`() async throws {
@@ -219,7 +214,6 @@ import Wire
         _ = try await log.probe({ puppet.say(ping, label: Array("green".utf8)) }) { probe in
             probe.contact == .otherLabel
         }
-        await node.shutdown()
     }
 
     @Test func `a member that is heard and does not answer is told apart from a silent one`()
@@ -235,7 +229,6 @@ import Wire
         }
         #expect(heard.isUpdate)
         #expect(heard.duration == silent.duration)
-        await node.shutdown()
     }
 
     @Test func `a member that answers again is watched no longer`() async throws {
@@ -244,10 +237,9 @@ import Wire
         let puppet = try Puppet(of: node)
         _ = try await log.probe { $0.isFailed }
         #expect(await node.watchedMembers == 1)
-        let end = ContinuousClock.now + Cluster.patience
+        let end = ContinuousClock.now + .waitLimit
         while await node.watchedMembers > 0, ContinuousClock.now < end { puppet.answer() }
         #expect(await node.watchedMembers == 0)
-        await node.shutdown()
     }
 
     @Test func `a name that is claimed from elsewhere is told with both addresses`() async throws {
@@ -264,7 +256,6 @@ import Wire
             return observation.address
         }
         #expect(address == first.address)
-        await node.shutdown()
     }
 
     @Test func `an accusation names the member that gossips it`() async throws {
@@ -279,7 +270,6 @@ import Wire
                 return observation.fact == .accused(by: "witness")
             }
         )
-        await node.shutdown()
     }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -10,7 +10,7 @@ import Wire
 /// What a node does not let be done to it, over real sockets.
 ///
 /// A node on 127.0.0.1 takes a peer on 127.0.0.2 for a stranger, for no member lives there.
-@Suite(.threadPool, .unlabelled) struct GuardTests {
+@Suite(.scoped, .unlabelled) struct GuardTests {
     private let stranger = "127.0.0.2"
 
     private func port(of node: Node) throws -> UInt16 {
@@ -61,7 +61,6 @@ import Wire
             if read >= enough { break }
         }
         #expect(read >= enough)
-        await node.shutdown()
     }
 
     @Test func `a stranger's streams are closed unheard after much nonsense, a member's never`()
@@ -83,7 +82,6 @@ import Wire
         #expect(value("dropped-stream-quarantined") >= 1)
         for _ in 0..<100 { _ = try HostilePeer.converse(port: port, [200]) }
         #expect(try answersPing(port, from: "127.0.0.1"))
-        await node.shutdown()
     }
 
     /// Behind a port mapping, members and the health check of a load balancer have one address.
@@ -103,7 +101,6 @@ import Wire
         }
         #expect(try answersPing(port, from: stranger))
         #expect(try await value("quarantines", of: node) == 0)
-        await node.shutdown()
     }
 
     /// Each costs a decryption.
@@ -121,7 +118,6 @@ import Wire
             tries += Quarantine.patience
         }
         #expect(try await value("quarantines", of: node) == 1)
-        await node.shutdown()
     }
 
     @Test func `the 128th push/pull at once is closed without an answer`() async throws {
@@ -133,9 +129,9 @@ import Wire
         #expect(try !HostilePeer.converse(port: port, whole).isEmpty)
         #expect(try await value("push-pulls", of: node) == 0)
 
-        var open: [HostileStream] = []
+        var open: [TestSocket] = []
         for _ in 1..<WireLimits.concurrentPushPulls {
-            open.append(try HostileStream(port: port, Array(whole.dropLast())))
+            open.append(try HostilePeer.begin(port: port, Array(whole.dropLast())))
         }
         try await node.waits(for: "push-pulls") { $0 >= 127 }
         #expect(try await value("push-pulls", of: node) == 127)
@@ -149,6 +145,5 @@ import Wire
         try await node.waits(for: "push-pulls") { $0 <= 126 }
         #expect(try !HostilePeer.converse(port: port, whole).isEmpty)
         open.removeAll()
-        await node.shutdown()
     }
 }

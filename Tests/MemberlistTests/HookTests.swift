@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// What an application has a say in, between nodes (protocol §18), and its pings (protocol §11.4).
-@Suite(.threadPool) struct HookTests {
+@Suite(.scoped) struct HookTests {
     /// What hooks were given, in order.
     private final class Heard<Value: Sendable>: Sendable {
         private let values = Mutex<[Value]>([])
@@ -29,7 +30,6 @@ import Testing
         #expect(picky.snapshot.member(named: "bare") == nil)
         let counters = try #require(await picky.report()).counters
         #expect(counters.contains { $0.name == "refused-member-no-metadata" && $0.value > 0 })
-        for node in [picky, bare, fine] { await node.shutdown() }
     }
 
     @Test func `a join is refused by either side, after it saw all members`() async throws {
@@ -52,7 +52,6 @@ import Testing
         #expect(seen.all.allSatisfy { $0.contains("stranger") })
         let counters = try #require(await host.report()).counters
         #expect(counters.contains { $0.name == "merges-refused" && $0.value == 2 })
-        for node in [host, stranger] { await node.shutdown() }
     }
 
     @Test func `states are exchanged on a join, both ways, with its flag`() async throws {
@@ -76,7 +75,6 @@ import Testing
         try await second.waits { $0.member(named: "first") != nil }
         _ = await second.report()
         #expect(other.all == [[1, 1]])
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `a state too large for any peer is left out, and the join goes on`() async throws {
@@ -92,7 +90,6 @@ import Testing
         #expect(heard.all == [])
         let counters = try #require(await first.report()).counters
         #expect(counters.contains { $0.name == "dropped-local-state-too-large" && $0.value == 1 })
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test(arguments: [(12_000_000, false), (13_000_000, true)])
@@ -105,7 +102,7 @@ import Testing
         settings.compression = false
         settings.profile.pushPullInterval = .zero
         settings.hooks.localState = { _ in [UInt8](repeating: 1, count: bytes) }
-        let first = try await Node.start(settings, logger: log.logger)
+        let first = try await Node.forTest(settings, logger: log.logger)
         let heard = Heard<Int>()
         let second = try await Cluster.node("second") { settings in
             settings.profile.pushPullInterval = .zero
@@ -113,16 +110,10 @@ import Testing
         }
         for _ in 0..<2 { #expect(await first.join([second.boundAddress]).contacted == 1) }
         // The other answers before it merges.
-        try await within(Cluster.patience) {
-            while heard.all.count < 2 {
-                try Task.checkCancellation()
-                await Task.yield()
-            }
-        }
+        try eventually { heard.all.count >= 2 }
         #expect(heard.all == [bytes, bytes])
         let told = log.all.filter { $0.contains("almost too large for a push/pull") }
         #expect(told.count == (isTold ? 1 : 0))
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `a probe brings its round-trip time and what the other put into the ack`()
@@ -132,14 +123,13 @@ import Testing
         let second = try await Cluster.node("second") { $0.hooks.ackPayload = { [7, 7] } }
         let probes = first.probes
         #expect(await first.join([second.boundAddress]).contacted == 1)
-        let reply = try await within(Cluster.patience) {
+        let reply = try await within {
             for try await reply in probes { return reply }
-            throw TookTooLong()
+            throw TestFailure("it took too long")
         }
         #expect(reply.member.name == "second")
         #expect(reply.payload == [7, 7])
         #expect(reply.roundTrip >= .zero && reply.roundTrip < .seconds(1))
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `a conflict about a name is told`() async throws {
@@ -149,22 +139,21 @@ import Testing
         let events = first.events
         let impostor = try await Cluster.node("second")
         _ = await impostor.join([first.boundAddress])
-        let conflict = try await within(Cluster.patience) {
+        let conflict = try await within {
             for try await event in events {
                 if case .conflict = event { return event }
             }
-            throw TookTooLong()
+            throw TestFailure("it took too long")
         }
         guard case .conflict(let existing, let claimant) = conflict else { return }
         #expect(existing.address == second.boundAddress)
         #expect(claimant.address == impostor.boundAddress)
         #expect(conflict.member == existing)
-        for node in [first, second, impostor] { await node.shutdown() }
     }
 
     @Test func `a ping is answered by who is named, and by nobody else`() async throws {
         let (first, second) = try await Cluster.pair()
-        let limit = Cluster.patience
+        let limit = Duration.waitLimit
         let byName = try await first.ping("second", timeout: limit)
         let byAddress = try await first.ping(address: second.boundAddress, timeout: limit)
         #expect(byName >= .zero && byAddress >= .zero && byName < limit)

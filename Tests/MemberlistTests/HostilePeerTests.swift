@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// Everything from the network is hostile: the node counts it, drops it, and lives.
-@Suite(.threadPool, .unlabelled) struct HostilePeerTests {
+@Suite(.scoped, .unlabelled) struct HostilePeerTests {
     private func port(of node: Node) throws -> UInt16 {
         try #require(node.boundAddress.split(separator: ":").last.flatMap { UInt16($0) })
     }
@@ -37,7 +37,6 @@ import Wire
         let stranger = Ping(sequenceNumber: 78, node: "somebody")
         #expect(try HostilePeer.converse(port: port, encoder.request(.ping(stranger))) == [])
         #expect(try await count("dropped-stream-ping-for-other-name", of: node) == 1)
-        await node.shutdown()
     }
 
     @Test func `an encrypted stream is told that we have no keys`() async throws {
@@ -51,7 +50,6 @@ import Wire
         }
         #expect(words.contains("encrypt"))
         try await expectAlive(node)
-        await node.shutdown()
     }
 
     @Test func `streams that are garbage, cut off or huge end quietly and are counted`()
@@ -80,7 +78,6 @@ import Wire
         }
         #expect(try HostilePeer.converse(port: port, []) == [])
         try await expectAlive(node)
-        await node.shutdown()
     }
 
     @Test func `a silent stream is closed when its time is up`() async throws {
@@ -88,7 +85,6 @@ import Wire
         // Blocks until the node hangs up.
         #expect(try HostilePeer.converse(port: try port(of: node), [], halfClose: false) == [])
         #expect(try await count("streams-timed-out", of: node) == 1)
-        await node.shutdown()
     }
 
     @Test func `ten thousand mutated packets leave the node as it was`() async throws {
@@ -121,6 +117,5 @@ import Wire
         // Ghosts that mutated alive messages could make are bounded by what was sent; none of the
         // messages above is one.
         #expect(node.snapshot.members.allSatisfy { ["node", "witness"].contains($0.name) })
-        await node.shutdown()
     }
 }

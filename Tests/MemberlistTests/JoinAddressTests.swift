@@ -2,7 +2,7 @@
 
 import CapturedVectors
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -35,7 +35,7 @@ private struct AddressVectors: Decodable {
     static let all = Vectors.file("algorithms", as: AddressVectors.self)
 }
 
-@Suite(.threadPool) struct JoinAddressTests {
+@Suite(.scoped) struct JoinAddressTests {
     @Test func `a port is found where memberlist finds one`() throws {
         let vectors = AddressVectors.all.hostPort
         #expect(!vectors.isEmpty)
@@ -68,7 +68,7 @@ private struct AddressVectors: Decodable {
 }
 
 /// An IPv4 address in sixteen bytes, as nodes that find out their own address advertise it.
-@Suite(.threadPool, .unlabelled) struct MappedAddressTests {
+@Suite(.scoped, .unlabelled) struct MappedAddressTests {
     private func port(of address: String) throws -> UInt16 {
         try #require(address.split(separator: ":").last.flatMap { UInt16($0) })
     }
@@ -120,7 +120,7 @@ private struct AddressVectors: Decodable {
         #expect(kept?.endpoint == endpoint)
 
         let sending = Task { try? await node.send([1], to: .named(["mapped"])) }
-        try await peer.waitForConnection()
+        try peer.waitForConnection()
         await node.shutdown()
         _ = await sending.value
     }

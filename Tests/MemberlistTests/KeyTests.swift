@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Encryption between nodes, and keys that change under way (protocol §5.2, §19).
-@Suite(.threadPool) struct KeyTests {
+@Suite(.scoped) struct KeyTests {
     private let old = [UInt8](repeating: 1, count: 16)
     private let new = [UInt8](repeating: 2, count: 32)
 
@@ -31,7 +31,6 @@ import Testing
         #expect(await later.join([keyed.boundAddress]).contacted == 0)
         try await later.addKey(old)
         #expect(await later.join([keyed.boundAddress]).contacted == 1)
-        for node in [keyed, later] { await node.shutdown() }
     }
 
     @Test func `another key is told in words on both sides`() async throws {
@@ -42,7 +41,6 @@ import Testing
         #expect(report.failures.first?.reason.contains("key or label differs") == true)
         let counters = try #require(await first.report()).counters
         #expect(counters.contains { $0.name == "dropped-stream-no-key-fits" && $0.value > 0 })
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `keys that cannot be are refused`() async throws {
@@ -53,7 +51,6 @@ import Testing
         await #expect(throws: KeyError.invalidLength(bytes: 0)) { try await node.addKey([]) }
         await #expect(throws: KeyError.unknownKey) { try await node.useKey(new) }
         await #expect(throws: KeyError.primaryKey) { try await node.removeKey(old) }
-        await node.shutdown()
     }
 
     @Test func `a key for which packets are too small is refused, nothing changes`() async throws {
@@ -79,7 +76,6 @@ import Testing
                 }
             }
         }
-        await node.shutdown()
     }
 
     @Test(.unlabelled)

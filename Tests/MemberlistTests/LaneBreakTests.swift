@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Lanes whose connections break, whose peers begin anew, and whose keys change.
-@Suite(.threadPool, .unlabelled) struct LaneBreakTests {
+@Suite(.scoped, .unlabelled) struct LaneBreakTests {
     /// Two nodes without probes; a proxy carries the streams to the second one.
     static func pair(
         _ change: @escaping (inout NodeSettings) -> Void = { _ in }
@@ -43,7 +43,7 @@ import Testing
             var order = SendOrder(
                 to: .named(["second"]),
                 payload: [UInt8](repeating: UInt8(number & 0xFF), count: 100),
-                timeout: Cluster.patience
+                timeout: .waitLimit
             )
             order.confirm = .delivered
             node.send(order) { continuation.yield((try? $0.get()) ?? []) }
@@ -57,7 +57,7 @@ import Testing
         _ outcomes: AsyncStream<[Delivery]>,
         _ messages: Subscription<ReceivedMessage>
     ) async throws {
-        try await within(Cluster.patience) {
+        try await within {
             var next = numbers.lowerBound
             for try await message in messages {
                 #expect(message.payload.first == UInt8(next & 0xFF))
@@ -97,7 +97,6 @@ import Testing
         if !isSealed { #expect(proxy.cutsLeft == 0) }
         await first.shutdown()
         await second.shutdown()
-        proxy.close()
     }
 
     @Test func `both dial at once, and both are heard`() async throws {
@@ -111,7 +110,7 @@ import Testing
             #expect(try await back.map(\.path) == [.lane])
         }
         for messages in [toFirst, toSecond] {
-            try await within(Cluster.patience) {
+            try await within {
                 var next = 0
                 for try await message in messages {
                     #expect(message.payload == [UInt8(next)])
@@ -120,8 +119,6 @@ import Testing
                 }
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a receiver that begins anew gets what was not confirmed`() async throws {
@@ -136,12 +133,11 @@ import Testing
         try await Self.expect(10..<30, outcomes, messages)
         await first.shutdown()
         await again.shutdown()
-        proxy.close()
     }
 
     @Test func `a new key closes the lane, and nothing is lost by that`() async throws {
         let next = [UInt8](repeating: 0x17, count: 32)
-        let (first, second, proxy) = try await Self.pair { $0.keys = [LaneNodeTests.key] }
+        let (first, second, _) = try await Self.pair { $0.keys = [LaneNodeTests.key] }
         let messages = second.messages
         for (round, step) in [KeyChange.add, .use, .remove].enumerated() {
             let key = step == .remove ? LaneNodeTests.key : next
@@ -160,7 +156,6 @@ import Testing
         #expect(closed.reduce(0) { $0 + $1.value } > 0)
         await first.shutdown()
         await second.shutdown()
-        proxy.close()
     }
 
     @Test func `with keys nothing can be read on the way, and a recording is of no use`()
@@ -170,7 +165,7 @@ import Testing
         let messages = second.messages
         let payload = [UInt8]("nobody shall read these forty bytes of mine".utf8)
         _ = try await first.send(payload, to: .named(["second"]))
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.payload == payload)
         #expect(received?.path == .lane)
         let records = proxy.records
@@ -184,11 +179,10 @@ import Testing
             _ = try HostilePeer.converse(port: port, record.fromDialler)
         }
         _ = try await first.send([1], to: .named(["second"]))
-        let next = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let next = try await within { try await messages.first { _ in true } }
         #expect(next?.payload == [1])
         await first.shutdown()
         await second.shutdown()
-        proxy.close()
     }
 
     private static func contains(_ needle: [UInt8], in bytes: [UInt8]) -> Bool {

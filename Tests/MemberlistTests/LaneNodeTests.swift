@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Two nodes with lanes, on sockets.
-@Suite(.threadPool) struct LaneNodeTests {
+@Suite(.scoped) struct LaneNodeTests {
     static let key = [UInt8](repeating: 0x2A, count: 32)
 
     static func node(
@@ -43,15 +43,13 @@ import Testing
                 #expect(deliveries.map(\.path) == [.lane])
                 #expect(deliveries.map(\.failure) == [nil])
                 #expect(deliveries.allSatisfy { $0.isConfirmable })
-                let received = try await within(Cluster.patience) {
+                let received = try await within {
                     try await messages.first { _ in true }
                 }
                 #expect(received?.payload == payload)
                 #expect(received?.path == .lane)
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `what is too large for a lane goes on a stream`() async throws {
@@ -60,10 +58,8 @@ import Testing
         let payload = Pattern.bytes(1 << 20 + 1)
         let deliveries = try await first.send(payload, to: .everyoneElse)
         #expect(deliveries.map(\.path) == [.stream])
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.path == .stream)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `messages keep their order, and are confirmed`() async throws {
@@ -78,7 +74,7 @@ import Testing
             order.confirm = .delivered
             first.send(order) { continuation.yield((try? $0.get()) ?? []) }
         }
-        try await within(Cluster.patience) {
+        try await within {
             var number = 0
             for try await message in messages {
                 #expect(message.payload == [UInt8(number & 0xFF), UInt8(number >> 8)])
@@ -92,19 +88,17 @@ import Testing
                 if answered == 2_000 { break }
             }
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `what becomes of a copy after the answer is told, and nothing before`() async throws
     {
-        let (first, second) = try await Self.pair()
+        let (first, _) = try await Self.pair()
         enum Word: Equatable { case answer(DeliveryStatus?), progress(DeliveryStatus) }
         let (words, continuation) = AsyncStream<Word>.makeStream()
         var order = SendOrder(to: .named(["second"]), payload: [1])
         order.progress = { continuation.yield(.progress($1.status)) }
         first.send(order) { continuation.yield(.answer((try? $0.get())?.first?.status)) }
-        try await within(Cluster.patience) {
+        try await within {
             var heard: [Word] = []
             for await word in words {
                 heard.append(word)
@@ -117,7 +111,5 @@ import Testing
                 "\(heard)"
             )
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 }

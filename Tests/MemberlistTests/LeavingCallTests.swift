@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Calls that are under way when one of the two nodes leaves.
-@Suite(.threadPool) struct LeavingCallTests {
+@Suite(.scoped) struct LeavingCallTests {
     /// The second node serves `slow`, whose replies come when the test opens the gate.
     private struct Slow {
         let first: Node
@@ -31,9 +31,9 @@ import Testing
         /// Begins a call, and returns when the second node has it.
         func begin(_ body: [UInt8]) async throws -> Task<[UInt8], any Error> {
             let call = Task { [first] in
-                try await first.call("slow", of: "second", body: body, timeout: Cluster.patience)
+                try await first.call("slow", of: "second", body: body, timeout: .waitLimit)
             }
-            try await within(Cluster.patience) { for await _ in calls { return } }
+            try await within { for await _ in calls { return } }
             return call
         }
 
@@ -47,10 +47,8 @@ import Testing
         try await Slow.run { slow in
             let node = leaver == "first" ? slow.first : slow.second
             let call = try await slow.begin([1, 2, 3])
-            async let isFinished: Void = node.finishCalls(within: Cluster.patience)
-            try await within(Cluster.patience) {
-                while node.readiness.isReady { await Task.yield() }
-            }
+            async let isFinished: Void = node.finishCalls(within: .waitLimit)
+            try eventually { !node.readiness.isReady }
             let other = leaver == "first" ? slow.second : slow.first
             try node.serve("quick") { _ in [] }
             await #expect(throws: CallError.busy) { try await other.call("quick", of: leaver) }
@@ -77,7 +75,7 @@ import Testing
             let node = leaver == "first" ? slow.first : slow.second
             let other = leaver == "first" ? slow.second : slow.first
             let call = try await slow.begin([1, 2, 3])
-            try await node.leave(timeout: Cluster.patience)
+            try await node.leave(timeout: .waitLimit)
             try await other.waits { $0.member(named: leaver)?.state == .left }
             slow.open()
             #expect(try await call.value == [1, 2, 3])
@@ -88,7 +86,7 @@ import Testing
     {
         try await Slow.run { slow in
             let call = try await slow.begin([])
-            try await slow.second.leave(timeout: Cluster.patience)
+            try await slow.second.leave(timeout: .waitLimit)
             try await slow.first.waits { $0.member(named: "second")?.state == .left }
             await slow.second.shutdown()
             await #expect(throws: CallError.lost) { try await call.value }

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// A node without references to it, a node that has shut down, and the requests that wait for it.
-@Suite(.threadPool) struct LifetimeTests {
+@Suite(.scoped) struct LifetimeTests {
     @Test func `a node that nobody holds goes on`() async throws {
         weak var held: Node?
         let address: String
         do {
-            let node = try await Cluster.node("forgotten")
+            // Not `forTest`: the scope would hold it.
+            let node = try await Node.start(Cluster.settings("forgotten"), logger: .silent)
             held = node
             address = node.boundAddress
         }
@@ -44,7 +45,7 @@ import Testing
     @Test func `whoever asks while a node ends is answered`() async throws {
         for number in 0..<50 {
             let node = try await Cluster.node("node\(number)")
-            try await within(Cluster.patience) {
+            try await within {
                 await withTaskGroup(of: Void.self) { group in
                     for _ in 0..<4 {
                         group.addTask { _ = try? await node.send([1], to: .everyoneElse) }
@@ -60,7 +61,7 @@ import Testing
     }
 
     @Test func `the port is free when a node has ended`() async throws {
-        let port = try Cluster.lastingPort()
+        let port = TestPort.next()
         for _ in 0...20 {
             let node = try await Cluster.node("node") { $0.bindPort = port }
             await node.shutdown()
@@ -106,7 +107,7 @@ import Testing
         // It takes the connection and says nothing, so the join would last ten seconds.
         let silent = try SilentPeer()
         let joining = Task { await node.join([silent.address]) }
-        try await silent.waitForConnection()
+        try silent.waitForConnection()
         joining.cancel()
         let failures = await joining.value.failures
         #expect(failures.map(\.reason) == ["the task that waited for the answer was cancelled"])
@@ -130,7 +131,7 @@ import Testing
         let events = node.events
         let reading = Task { for try await _ in events {} }
         reading.cancel()
-        try await within(Cluster.patience) { try await reading.value }
+        try await within { try await reading.value }
         await node.shutdown()
     }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// memberlist's metrics by name (protocol §21).
-@Suite(.threadPool) struct MetricsTests {
+@Suite(.scoped) struct MetricsTests {
     /// All of §21, with those of our own: round trips, quarantine, and reasons to drop that are
     /// known beforehand; and what kind each is.
     private static let catalogue: [String: String] = {
@@ -39,14 +39,13 @@ import Testing
 
     @Test func `every metric has memberlist's name and kind`() async throws {
         let metrics = CountingMetrics()
-        let node = try await Cluster.node("node") { $0.metricsFactory = metrics }
+        _ = try await Cluster.node("node") { $0.metricsFactory = metrics }
         #expect(metrics.names == Self.catalogue)
-        await node.shutdown()
     }
 
     @Test func `labels of the settings are on every metric, before its own`() async throws {
         let metrics = CountingMetrics()
-        let node = try await Cluster.node("node") { settings in
+        _ = try await Cluster.node("node") { settings in
             settings.metricsFactory = metrics
             settings.metricLabels = ["zone": "1a", "dc": "ber"]
         }
@@ -54,7 +53,6 @@ import Testing
         #expect(names.count == Self.catalogue.count)
         #expect(names.contains("memberlist.udp.sent{dc=ber,zone=1a}"))
         #expect(names.contains("memberlist.node.instances{dc=ber,zone=1a,node_state=alive}"))
-        await node.shutdown()
     }
 
     @Test func `what a node does shows in its metrics`() async throws {
@@ -67,7 +65,7 @@ import Testing
         let second = try await Cluster.node("second")
         #expect(await first.join([second.boundAddress]).contacted == 1)
         #expect(await second.join([first.boundAddress]).contacted == 1)
-        try await within(Cluster.patience) {
+        try await within {
             for try await _ in probes { return }
         }
         try await second.updateMetadata([1])
@@ -90,7 +88,6 @@ import Testing
         let sizes = metrics["memberlist.size.local"] + metrics["memberlist.size.remote"]
         #expect(sizes.count >= 4)
         #expect(sizes.allSatisfy { $0 > 60 && $0 < 400 })
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `messages are counted by type at both ends, and copies by what became of them`()
@@ -120,7 +117,6 @@ import Testing
         #expect(ours["messages-sent"] == 4 && ours["messages-failed"] == 1)
         let bytes = try #require(theirs["stream-bytes-received"])
         #expect(bytes > 60 && bytes < 600)
-        await first.shutdown()
     }
 }
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Logging
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// A label or a key that differs is said in words, and not for every packet.
-@Suite(.threadPool) struct MismatchTests {
+@Suite(.scoped) struct MismatchTests {
     private func value(_ name: String, of node: Node) async throws -> UInt64 {
         try #require(await node.report()).counters.first { $0.name == name }?.value ?? 0
     }
@@ -16,10 +17,10 @@ import Testing
         let (blueLog, greenLog) = (CollectedLog(), CollectedLog())
         var settings = Cluster.settings("blue")
         settings.label = Array("blue".utf8)
-        let blue = try await Node.start(settings, logger: blueLog.logger)
-        settings.name = "green"
+        let blue = try await Node.forTest(settings, logger: blueLog.logger)
+        settings = Cluster.settings("green")
         settings.label = Array("green".utf8)
-        let green = try await Node.start(settings, logger: greenLog.logger)
+        let green = try await Node.forTest(settings, logger: greenLog.logger)
         for _ in 0..<3 {
             let report = await green.join([blue.boundAddress])
             let reason = report.failures.first?.reason
@@ -31,14 +32,13 @@ import Testing
         #expect(try await value("dropped-stream-closed-before-reply", of: green) == 3)
         #expect(blueLog.all.count { $0 == "a peer's label differs from ours" } == 1)
         #expect(greenLog.all.count { $0 == "a peer closed the connection" } == 1)
-        for node in [blue, green] { await node.shutdown() }
     }
 
     @Test func `a label that differs on packets is logged once`() async throws {
         let log = CollectedLog()
         var settings = Cluster.settings("blue")
         settings.label = Array("blue".utf8)
-        let node = try await Node.start(settings, logger: log.logger)
+        let node = try await Node.forTest(settings, logger: log.logger)
         let digits = try #require(node.boundAddress.split(separator: ":").last)
         let port = try #require(UInt16(digits))
         for _ in 0..<10_000 {
@@ -47,28 +47,26 @@ import Testing
         }
         #expect(try await value("dropped-packet-label-mismatch", of: node) >= 20)
         #expect(log.all.count { $0 == "a peer's label differs from ours" } == 1)
-        await node.shutdown()
     }
 
     @Test func `a key that differs is logged by both`() async throws {
         let (firstLog, secondLog) = (CollectedLog(), CollectedLog())
         var settings = Cluster.settings("first")
         settings.keys = [[UInt8](repeating: 1, count: 16)]
-        let first = try await Node.start(settings, logger: firstLog.logger)
-        settings.name = "second"
+        let first = try await Node.forTest(settings, logger: firstLog.logger)
+        settings = Cluster.settings("second")
         settings.keys = [[UInt8](repeating: 2, count: 16)]
-        let second = try await Node.start(settings, logger: secondLog.logger)
+        let second = try await Node.forTest(settings, logger: secondLog.logger)
         #expect(await second.join([first.boundAddress]).contacted == 0)
         let words = "a peer's encryption differs from ours"
         #expect(firstLog.all.count { $0 == words } == 1)
         // What the other answers is encrypted with a key that we do not have either.
         #expect(secondLog.all.count { $0 == words } == 1)
-        for node in [first, second] { await node.shutdown() }
     }
 }
 
 /// Versions that a node announces, and what follows from them (protocol §7).
-@Suite(.threadPool) struct VersionTests {
+@Suite(.scoped) struct VersionTests {
     @Test(arguments: 1...5 as ClosedRange<UInt8>)
     func `nodes that speak any two versions are one cluster`(version: UInt8) async throws {
         let first = try await Cluster.node("first")
@@ -78,8 +76,6 @@ import Testing
         try await first.waits { $0.member(named: "second")?.state == .alive }
         let spoken = first.snapshot.member(named: "second")?.protocolVersions
         #expect(spoken == Member.Versions(min: 1, max: 5, current: version))
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `who has not Serf's versions is refused by who has, and told why`() async throws {
@@ -94,7 +90,6 @@ import Testing
         #expect(report == JoinReport(contacted: 1, failures: []))
         try await first.waits { $0.member(named: "agent")?.state == .alive }
         #expect(first.snapshot.member(named: "plain") == nil)
-        for node in [first, plain, agent] { await node.shutdown() }
     }
 
     @Test func `versions that cannot be are refused`() async throws {

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
-@Suite(.threadPool) struct NodeTests {
+@Suite(.scoped) struct NodeTests {
     @Test func `a node alone knows itself and is ready`() async throws {
         let node = try await Cluster.node("alone")
         #expect(node.snapshot.members.map(\.name) == ["alone"])
         #expect(node.snapshot.members.first?.address == node.boundAddress)
         #expect(node.readiness.isReady)
-        await node.shutdown()
     }
 
     @Test func `a join makes both sides know each other`() async throws {
@@ -19,8 +18,6 @@ import Testing
         try await second.waits { $0.member(named: "first")?.state == .alive }
         #expect(first.snapshot.members.map(\.name) == ["first", "second"])
         #expect(second.snapshot.members.map(\.name) == ["first", "second"])
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `who has joined finds the others in the snapshot at once`() async throws {
@@ -36,8 +33,6 @@ import Testing
             }
         }
         #expect(seen == ["first", "second"])
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a node that was told to join is not ready before it has`() async throws {
@@ -49,8 +44,6 @@ import Testing
         #expect(report.contacted == 1)
         try await lonely.waits { $0.member(named: "first") != nil }
         #expect(lonely.readiness.isReady)
-        await first.shutdown()
-        await lonely.shutdown()
     }
 
     @Test func `a join that reaches nobody says why, address by address`() async throws {
@@ -67,21 +60,18 @@ import Testing
         #expect(reasons["127.0.0.1:x"]?.contains("is not a number") == true)
         #expect(reasons[node.boundAddress] == "it is the address of this node")
         #expect(reasons["no.such.invalid"]?.hasPrefix("cannot look up no.such.invalid") == true)
-        await node.shutdown()
     }
 
     @Test func `a node that has lost everybody goes back to its join list`() async throws {
-        let port = try Cluster.lastingPort()
+        let port = TestPort.next()
         let first = try await Cluster.node("first") { $0.bindPort = port }
         let second = try await Cluster.node("second") { $0.join = [first.boundAddress] }
         try await second.waits { $0.member(named: "first")?.state == .alive }
         await first.shutdown()
         try await second.waits { $0.member(named: "first")?.state == .dead }
         // A new node at the address: the members that `second` knew are gone.
-        let successor = try await Cluster.node("successor") { $0.bindPort = port }
+        _ = try await Cluster.node("successor") { $0.bindPort = port }
         try await second.waits { $0.member(named: "successor")?.state == .alive }
-        await successor.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a leave is seen as left by the other`() async throws {
@@ -89,15 +79,12 @@ import Testing
         try await second.leave()
         try await first.waits { $0.member(named: "second")?.state == .left }
         #expect(!second.readiness.isReady)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a node that ends without a word is found dead`() async throws {
         let (first, second) = try await Cluster.pair()
         await second.shutdown()
         try await first.waits { $0.member(named: "second")?.state == .dead }
-        await first.shutdown()
     }
 
     @Test func `new metadata reaches the other`() async throws {
@@ -109,8 +96,6 @@ import Testing
         await #expect(throws: UpdateError.metadataTooLarge(bytes: 513, limit: 512)) {
             try await second.updateMetadata(Array(repeating: 0, count: 513))
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `events come in the order things happened`() async throws {
@@ -119,7 +104,7 @@ import Testing
         let second = try await Cluster.node("second")
         _ = await second.join([first.boundAddress])
         try await second.leave()
-        let names = try await within(Cluster.patience) {
+        let names = try await within {
             var seen: [String] = []
             for try await event in events {
                 switch event {
@@ -132,8 +117,6 @@ import Testing
             return seen
         }
         #expect(names == ["joined second", "left second"])
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a node works over IPv6, alone or beside IPv4`() async throws {
@@ -149,7 +132,6 @@ import Testing
         let port = try #require(second.boundAddress.split(separator: ":").last)
         #expect(await third.join(["127.0.0.1:\(port)"]).contacted == 1)
         try await second.waits { $0.member(named: "third")?.state == .alive }
-        for node in [first, second, third] { await node.shutdown() }
     }
 
     @Test func `nodes with different labels do not talk, and it is said`() async throws {
@@ -160,19 +142,16 @@ import Testing
         #expect(report.failures.first?.reason.contains("compare label and key") == true)
         let counters = try #require(await first.report()).counters
         #expect(counters.contains { $0.name == "dropped-stream-label-mismatch" && $0.value == 1 })
-        await first.shutdown()
-        await second.shutdown()
     }
 }
 
-@Suite(.threadPool) struct StartTests {
+@Suite(.scoped) struct StartTests {
     @Test func `an occupied port is told as such`() async throws {
         let first = try await Cluster.node("first")
         let port = try #require(first.boundAddress.split(separator: ":").last.map(String.init))
         await #expect(throws: NodeStartError.addressInUse(first.boundAddress)) {
             _ = try await Cluster.node("second") { $0.bindPort = UInt16(port) ?? 0 }
         }
-        await first.shutdown()
     }
 
     @Test func `an address that this machine does not have is told as such`() async throws {
@@ -211,7 +190,7 @@ import Testing
 }
 
 /// The latest round-trip time of each member.
-@Suite(.threadPool) struct LatestProbesTests {
+@Suite(.scoped) struct LatestProbesTests {
     @Test func `of each member the latest probe is kept, and told once`() {
         let latest = LatestProbes(last: 100)
         #expect(latest.page(after: nil) == LatestProbes.Page(probes: [], last: 100))
@@ -235,11 +214,11 @@ import Testing
 
     @Test func `a node's probes are kept, and change nothing in its member list`() async throws {
         let first = try await Cluster.node("first")
-        let second = try await Cluster.node("second") { $0.join = [first.boundAddress] }
+        _ = try await Cluster.node("second") { $0.join = [first.boundAddress] }
         try await first.waits { $0.member(named: "second")?.state == .alive }
         let version = first.snapshot.version
         let probes = first.probes
-        try await within(Cluster.patience) {
+        try await within {
             var left = 3
             for try await _ in probes {
                 left -= 1
@@ -252,6 +231,5 @@ import Testing
         #expect(page.probes.count == 1 && probe.name == "second" && probe.number == page.last)
         let roundTrip = try #require(probe.roundTrip)
         #expect(roundTrip >= .zero)
-        for node in [first, second] { await node.shutdown() }
     }
 }

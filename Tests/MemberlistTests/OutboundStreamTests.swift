@@ -3,13 +3,13 @@
 import Determinism
 import Glibc
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Who closes first when a message has been written, seen from the peer.
-@Suite(.threadPool) struct OutboundStreamTests {
+@Suite(.scoped) struct OutboundStreamTests {
     /// What a peer sees of a stream that carries five bytes.
     private struct Seen: Equatable {
         var bytes = 0
@@ -48,7 +48,7 @@ import Testing
         }
         var ready = pollfd(fd: listener.number, events: Int16(POLLIN), revents: 0)
         try #require(poll(&ready, 1, 20_000) == 1)
-        guard let accepted = try listener.accept() else { throw TookTooLong() }
+        guard let accepted = try listener.accept() else { throw TestFailure("it took too long") }
         let seen = try see(accepted, patience)
         var results = outcomes.makeAsyncIterator()
         let result = try #require(await results.next())

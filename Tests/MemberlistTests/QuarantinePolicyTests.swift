@@ -2,14 +2,14 @@
 
 import Determinism
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// Who forges a member's address must not silence the member.
-@Suite(.threadPool) struct QuarantinePolicyTests {
+@Suite(.scoped) struct QuarantinePolicyTests {
     private let member = Endpoint(address: AddressBytes(10, 0, 0, 2), port: 7_946)
     private let stranger = AddressBytes(192, 0, 2, 1)
 

@@ -1,28 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// The first of a set of nodes that all have the same join list, and nodes that only look like it.
-@Suite(.threadPool) struct ReadinessTests {
+@Suite(.scoped) struct ReadinessTests {
     private func wait(
         for node: Node,
         until wanted: @escaping @Sendable (Node.Readiness) -> Bool = { $0.isReady }
     ) async throws {
-        try await within(Cluster.patience) {
-            while !wanted(node.readiness) {
-                try Task.checkCancellation()
-                await Task.yield()
-            }
-        }
+        try eventually { wanted(node.readiness) }
     }
 
     @Test func `the first node of a set is ready alone, and found by those that come later`()
         async throws
     {
-        let ports = [try Cluster.lastingPort(), try Cluster.lastingPort()]
+        let ports = [TestPort.next(), TestPort.next()]
         let list = ports.map { "127.0.0.1:\($0)" }
         let first = try await Cluster.node("first") {
             $0.bindPort = ports[0]
@@ -38,11 +33,10 @@ import Testing
         try await first.waits { $0.member(named: "second")?.state == .alive }
         try await second.waits { $0.member(named: "first")?.state == .alive }
         try await wait(for: first) { $0.hasJoined && $0.isReady }
-        for node in [first, second] { await node.shutdown() }
     }
 
     @Test func `the first node looks for others that do not know it`() async throws {
-        let ports = [try Cluster.lastingPort(), try Cluster.lastingPort()]
+        let ports = [TestPort.next(), TestPort.next()]
         let first = try await Cluster.node("first") {
             $0.bindPort = ports[0]
             $0.join = ports.map { "127.0.0.1:\($0)" }
@@ -50,7 +44,6 @@ import Testing
         try await wait(for: first)
         let second = try await Cluster.node("second") { $0.bindPort = ports[1] }
         try await second.waits { $0.member(named: "first")?.state == .alive }
-        for node in [first, second] { await node.shutdown() }
     }
 
     /// A cut network looks like an address that does not answer.
@@ -58,7 +51,7 @@ import Testing
         async throws
     {
         let silent = try FullPeer()
-        let port = try Cluster.lastingPort()
+        let port = TestPort.next()
         let settings: (inout NodeSettings) -> Void = {
             $0.bindPort = port
             $0.join = ["127.0.0.1:\(port)", "127.0.0.1:\(silent.port)"]
@@ -82,7 +75,7 @@ import Testing
     @Test func `a node that remembers members is the first when nothing runs at the others`()
         async throws
     {
-        let ports = [try Cluster.lastingPort(), try Cluster.lastingPort()]
+        let ports = [TestPort.next(), TestPort.next()]
         let node = try await Cluster.node("node") {
             $0.bindPort = ports[0]
             $0.join = ports.map { "127.0.0.1:\($0)" }
@@ -90,7 +83,6 @@ import Testing
         }
         try await wait(for: node)
         #expect(node.readiness.isFirst)
-        await node.shutdown()
     }
 
     /// The virtual address of a service, or a port mapping.
@@ -107,6 +99,5 @@ import Testing
         #expect(report.failures.map(\.reason) == ["it is the address of this node"])
         #expect(!node.readiness.hasJoined)
         await node.shutdown()
-        proxy.close()
     }
 }

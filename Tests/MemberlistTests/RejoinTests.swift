@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Coming back, and finding again who is not seen.
-@Suite(.threadPool) struct RejoinTests {
-    private func port(of node: Node) throws -> UInt16 {
-        try #require(node.boundAddress.split(separator: ":").last.flatMap { UInt16($0) })
-    }
-
+@Suite(.scoped) struct RejoinTests {
     private func value(_ name: String, of node: Node) async throws -> UInt64 {
         let report = try #require(await node.report())
         return (report.counters + report.queues).first { $0.name == name }?.value ?? 0
@@ -19,9 +16,7 @@ import Testing
     @Test func `addresses of the join list at which nobody is seen are dialled, and no others`()
         async throws
     {
-        let nobody = try await Cluster.node("nobody")
-        let port = try port(of: nobody)
-        await nobody.shutdown()
+        let port = TestPort.next()
         let first = try await Cluster.node("first")
         let second = try await Cluster.node("second") {
             $0.join = [first.boundAddress, "localhost:\(port)"]
@@ -31,11 +26,10 @@ import Testing
         // Several dials have failed; `first`, which is alive, is not dialled.
         try await second.waits(for: "dropped-stream-dial-failed") { $0 >= 6 }
         #expect(try await value("rejoins", of: second) == 0)
-        let late = try await Cluster.node("late") { $0.bindPort = port }
+        _ = try await Cluster.node("late") { $0.bindPort = port }
         try await second.waits { $0.member(named: "late")?.state == .alive }
         try await first.waits { $0.member(named: "late")?.state == .alive }
         #expect(try await value("rejoins", of: second) == 1)
-        for node in [first, second, late] { await node.shutdown() }
     }
 
     @Test func `members from before a restart are joined where they answer under their names`()
@@ -53,7 +47,6 @@ import Testing
         try await first.waits { $0.member(named: "second")?.state == .alive }
         try await second.waits(for: "dropped-stream-closed-before-reply") { $0 >= 1 }
         #expect(stranger.snapshot.members.map(\.name) == ["stranger"])
-        for node in [first, stranger, second] { await node.shutdown() }
     }
 
     @Test func `a node restarted under its name and port beats what is remembered of it`()
@@ -69,9 +62,9 @@ import Testing
             try await second.updateMetadata([change])
         }
         try await first.waits { $0.member(named: "second")?.metadata == [4] }
-        let port = try port(of: second)
+        let port = second.port
         await second.shutdown()
-        let again = try await Cluster.node("second") {
+        _ = try await Cluster.node("second") {
             $0.bindPort = port
             $0.join = [first.boundAddress]
             $0.metadata = [9]
@@ -80,7 +73,6 @@ import Testing
             $0.member(named: "second")?.metadata == [9]
                 && $0.member(named: "second")?.state == .alive
         }
-        for node in [first, again] { await node.shutdown() }
     }
 
     @Test func `a node that died has its name at a new address before the old one is forgotten`()
@@ -97,6 +89,5 @@ import Testing
         }
         #expect(try await value("name-takeovers", of: first) == 1)
         #expect(try await value("push-pull-state-bytes", of: first) > 0)
-        for node in [first, moved] { await node.shutdown() }
     }
 }

@@ -3,13 +3,13 @@
 import Glibc
 import Membership
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
-@Suite(.threadPool) struct SendTests {
+@Suite(.scoped) struct SendTests {
     @Test func `a reliable message arrives byte for byte`() async throws {
         let (first, second) = try await Cluster.pair()
         let messages = second.messages
@@ -19,15 +19,13 @@ import Wire
             #expect(deliveries.map(\.recipient) == ["second"])
             #expect(deliveries.first?.failure == nil)
             #expect(deliveries.first?.path == .stream)
-            let received = try await within(Cluster.patience) {
+            let received = try await within {
                 try await messages.first { _ in true }
             }
             #expect(received?.payload == payload)
             #expect(received?.path == .stream)
             #expect(received?.source == nil)
         }
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a best-effort message arrives and names its source`() async throws {
@@ -35,11 +33,9 @@ import Wire
         let messages = second.messages
         let deliveries = try await first.send([1, 2, 3], to: .named(["second"]), reliable: false)
         #expect(deliveries.first?.path == .packet)
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.payload == [1, 2, 3])
         #expect(received?.source == first.boundAddress)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test(.unlabelled)
@@ -53,10 +49,8 @@ import Wire
             _ = try await first.send(fits + [7], to: .everyoneElse, reliable: false)
         }
         _ = try await first.send(fits, to: .everyoneElse, reliable: false)
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.payload.count == 1_394)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a packet that cannot go out is not called sent, and its sender learns why`()
@@ -83,7 +77,6 @@ import Wire
                 .unreachable(errno: EAFNOSUPPORT), .unreachable(errno: EACCES), nil,
             ]
         )
-        await node.shutdown()
     }
 
     @Test func `unknown and absent members are refused before anything is sent`() async throws {
@@ -101,10 +94,8 @@ import Wire
             _ = try await first.send([2], to: .named(["second", "third"]))
         }
         _ = try await first.send([3], to: .named(["second"]))
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.payload == [3])
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a node may name itself`() async throws {
@@ -112,16 +103,14 @@ import Wire
         let messages = node.messages
         let deliveries = try await node.send([9], to: .named(["node"]))
         #expect(deliveries.map(\.path) == [.local])
-        let received = try await within(Cluster.patience) { try await messages.first { _ in true } }
+        let received = try await within { try await messages.first { _ in true } }
         #expect(received?.payload == [9])
         #expect(received?.path == .local)
-        await node.shutdown()
     }
 
     @Test func `nobody else is an empty list`() async throws {
         let node = try await Cluster.node("node")
         #expect(try await node.send([1], to: .everyoneElse) == [])
-        await node.shutdown()
     }
 
     @Test func `one recipient that fails does not hide the others`() async throws {
@@ -138,14 +127,12 @@ import Wire
         let deliveries = try await first.send([1], to: .everyoneElse)
         #expect(deliveries.map(\.recipient) == ["second", "third"])
         #expect(deliveries.map(\.failure) == [nil, .connectionRefused])
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a thousand orders at once are all answered`() async throws {
         let (first, second) = try await Cluster.pair()
         let messages = second.messages
-        let failures = try await within(Cluster.patience) {
+        let failures = try await within {
             try await withThrowingTaskGroup(of: Int.self) { group in
                 for number in 0..<1_000 {
                     group.addTask {
@@ -159,7 +146,7 @@ import Wire
         }
         #expect(failures == 0)
         // An answer says that the peer's system has the bytes; the node reads them a bit later.
-        try await within(Cluster.patience) {
+        try await within {
             var count = 0
             for try await _ in messages {
                 count += 1
@@ -168,8 +155,6 @@ import Wire
         }
         let counters = try #require(await second.report()).counters
         #expect(counters.first { $0.name == "user-streams-received" }?.value == 1_000)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `a node that ends gives up what it is sending, and says so to each`() async throws {
@@ -182,7 +167,7 @@ import Wire
             }
         }
         await first.shutdown()
-        let told = try await within(Cluster.patience) {
+        let told = try await within {
             var told: [[DeliveryFailure?]] = []
             for await outcome in outcomes {
                 told.append(outcome)
@@ -229,19 +214,19 @@ import Wire
 }
 
 /// How far a message is known to have come.
-@Suite(.threadPool) struct ConfirmedSendTests {
+@Suite(.scoped) struct ConfirmedSendTests {
     @Test func `a member with lanes confirms, and a stock one cannot`() async throws {
         let (first, second) = try await LaneNodeTests.pair()
         let stock = try await Cluster.node("stock")
         _ = await stock.join([first.boundAddress])
         try await first.waits { $0.member(named: "stock")?.state == .alive }
         let messages = second.messages
-        let deliveries = try await within(Cluster.patience) {
+        let deliveries = try await within {
             try await first.send(
                 [1, 2, 3],
                 to: .named(["second", "stock", "first"]),
                 confirm: .delivered,
-                timeout: Cluster.patience
+                timeout: .waitLimit
             )
         }
         #expect(deliveries.map(\.status) == [.delivered, .sent, .sent])
@@ -253,24 +238,20 @@ import Wire
         var received: [[UInt8]] = []
         for try await message in messages { received.append(message.payload) }
         #expect(received == [[1, 2, 3]])
-        await first.shutdown()
-        await stock.shutdown()
     }
 
     @Test func `a packet is not confirmed`() async throws {
-        let (first, second) = try await LaneNodeTests.pair()
-        let deliveries = try await within(Cluster.patience) {
+        let (first, _) = try await LaneNodeTests.pair()
+        let deliveries = try await within {
             try await first.send(
                 [1],
                 to: .named(["second"]),
                 reliable: false,
                 confirm: .delivered,
-                timeout: Cluster.patience
+                timeout: .waitLimit
             )
         }
         #expect(deliveries.map(\.status) == [.sent])
         #expect(deliveries.map(\.isConfirmable) == [false])
-        await first.shutdown()
-        await second.shutdown()
     }
 }

@@ -2,14 +2,14 @@
 
 import Serf
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// A node as a member of a Serf cluster: docs/serf-protocol.md §21.
-@Suite(.threadPool) struct SerfMemberTests {
+@Suite(.scoped) struct SerfMemberTests {
     /// What a node has told its application of Serf.
     private final class News: Sendable {
         let events = Mutex<[UserEvent]>([])
@@ -44,12 +44,12 @@ import Wire
             _ = try await plain.broadcast(event.encoded(as: .event))
         }
         _ = try await plain.broadcast(Array("hello".utf8))
-        let first = try await within(Cluster.patience) {
+        let first = try await within {
             for try await message in messages { return message.payload }
             return []
         }
         #expect(first == Array("hello".utf8))
-        let echo = try await within(Cluster.patience) {
+        let echo = try await within {
             for try await message in echoes where message.payload.first == 3 {
                 return message.payload
             }
@@ -57,7 +57,6 @@ import Wire
         }
         #expect(echo == event.encoded(as: .event))
         #expect(news.events.withLock { $0 } == [event])
-        for node in [serf, plain] { await node.shutdown() }
     }
 
     @Test func `a member that joins later hears of events, and leaves with a later time`()
@@ -75,7 +74,7 @@ import Wire
         #expect(late.events.withLock { $0 } == [event])
         let messages = plain.messages
         try await second.leave()
-        let intent = try await within(Cluster.patience) {
+        let intent = try await within {
             for try await message in messages {
                 // The first one, about x, may still be on its way.
                 if case .leave(let intent)? = try? SerfMessage(message.payload),
@@ -89,7 +88,6 @@ import Wire
         #expect(intent.node == "second")
         #expect(intent.time > 71)
         try await first.waits { $0.member(named: "second")?.state == .left }
-        for node in [first, second, plain] { await node.shutdown() }
     }
 
     @Test func `the members say which of two nodes has its name by right`() async throws {
@@ -108,15 +106,9 @@ import Wire
         let intruder = try await node("db")
         #expect(await intruder.join([other.boundAddress, owner.boundAddress]).contacted == 2)
         let (own, theirs) = (owner.boundAddress, intruder.boundAddress)
-        try await within(Cluster.patience) {
-            while votes.all.count < 2 {
-                try Task.checkCancellation()
-                await Task.yield()
-            }
-        }
+        try eventually { votes.all.count >= 2 }
         #expect(votes.all[own] == .nameVoted(isOwn: true, forOwn: 1, of: 1, against: theirs))
         #expect(votes.all[theirs] == .nameVoted(isOwn: false, forOwn: 0, of: 0, against: own))
-        for node in [owner, other, intruder] { await node.shutdown() }
     }
 
     /// The results of votes about names, by the addresses of those who asked.
@@ -158,14 +150,8 @@ import Wire
         #expect(node.snapshot.version > version)
         let prune = LeaveIntent(time: 10, node: "lost", prune: true)
         _ = try await plain.broadcast(prune.encoded(as: .leave))
-        try await within(Cluster.patience) {
-            while changes.all.last != "forgotten" {
-                try Task.checkCancellation()
-                await Task.yield()
-            }
-        }
+        try eventually { changes.all.last == "forgotten" }
         #expect(changes.all == ["died", "left", "forgotten"])
-        for node in [node, plain] { await node.shutdown() }
     }
 
     /// What a node has told about the member `lost`.

@@ -2,13 +2,13 @@
 
 import Glibc
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Memberlist
 
 /// Calls as a program with the library makes and serves them, on a lane and within one node.
-@Suite(.threadPool) struct ServedCallTests {
+@Suite(.scoped) struct ServedCallTests {
     private struct OwnError: Error, Equatable {}
 
     /// A node that calls, and one that serves; both are the first when that is the target.
@@ -34,7 +34,7 @@ import Testing
             method,
             of: member,
             body: body,
-            timeout: Cluster.patience,
+            timeout: .waitLimit,
             replyLimit: replyLimit
         )
     }
@@ -42,7 +42,7 @@ import Testing
     private static func error(
         _ work: @escaping @Sendable () async throws -> Void
     ) async throws -> CallError? {
-        try await within(Cluster.patience) {
+        try await within {
             do {
                 try await work()
                 return nil
@@ -62,7 +62,7 @@ import Testing
             }
             for size in [0, 1, 100_000, 1 << 20] {
                 let body = Pattern.bytes(size)
-                let reply = try await within(Cluster.patience) {
+                let reply = try await within {
                     try await Self.ask(caller, "reverse", of: target, body: body)
                 }
                 #expect(reply == body.reversed())
@@ -70,7 +70,7 @@ import Testing
             let request = try #require(seen.withLock { $0 })
             #expect((request.caller, request.method) == ("first", "reverse"))
             let timeout = try #require(request.timeout)
-            #expect(timeout > .zero && timeout <= Cluster.patience)
+            #expect(timeout > .zero && timeout <= .waitLimit)
         }
     }
 
@@ -84,7 +84,7 @@ import Testing
             let flipped = piece.map { ~$0 }
             // A part of the reply may begin in one piece and end in the next.
             let expected = flipped + flipped
-            let (count, isRight) = try await within(Cluster.patience) {
+            let (count, isRight) = try await within {
                 try await caller.call("flip", of: target, timeout: nil) { writer in
                     for _ in 0..<20 { try await writer.write(piece) }
                 } reply: { body in
@@ -189,7 +189,7 @@ import Testing
     func `a reply above the limit is too large`(target: String) async throws {
         try await Self.pair(target) { caller, server in
             try server.serve("large") { _ in Pattern.bytes(300_000) }
-            let whole = try await within(Cluster.patience) {
+            let whole = try await within {
                 try await Self.ask(caller, "large", of: target, replyLimit: 300_000)
             }
             #expect(whole == Pattern.bytes(300_000))
@@ -248,7 +248,7 @@ import Testing
                 }
                 return []
             }
-            try await within(Cluster.patience) {
+            try await within {
                 await #expect(throws: OwnError.self) {
                     try await caller.call("read", of: target, timeout: nil) { writer in
                         try await writer.write([1])
@@ -279,7 +279,7 @@ import Testing
                     throw error
                 }
             }
-            try await within(Cluster.patience) {
+            try await within {
                 let first = try await caller.call("endless", of: target, timeout: nil) { _ in
                 } reply: { body in
                     var iterator = body.makeAsyncIterator()
@@ -298,7 +298,7 @@ import Testing
     func `a handler may leave its request unread`(target: String) async throws {
         try await Self.pair(target) { caller, server in
             try server.serve("deaf") { _ in Array("no".utf8) }
-            try await within(Cluster.patience) {
+            try await within {
                 let reply = try await caller.call("deaf", of: target, timeout: nil) { writer in
                     while true { try await writer.write([UInt8](repeating: 1, count: 100_000)) }
                 } reply: { body in
@@ -320,7 +320,7 @@ import Testing
                 if written.load(ordering: .relaxed) == 300_000 { continuation.yield() }
             }
         }
-        let count = try await within(Cluster.patience) {
+        let count = try await within {
             try await first.call("flood", of: "second", timeout: nil) { _ in
             } reply: { body in
                 for await _ in asked { break }
@@ -332,8 +332,6 @@ import Testing
             }
         }
         #expect(count == 10_000_000)
-        await first.shutdown()
-        await second.shutdown()
     }
 
     @Test func `beyond so many calls at one time callers are told to come again`() async throws {
@@ -347,7 +345,7 @@ import Testing
         let node = try await LaneNodeTests.node("third")
         _ = await node.join([second.boundAddress])
         try await node.waits { $0.member(named: "second")?.state == .alive }
-        try await within(Cluster.patience) {
+        try await within {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<MethodTable.handledLimit {
                     // A peer lets so many calls of one caller be under way, too.
@@ -369,15 +367,15 @@ import Testing
                 group.cancelAll()
             }
         }
-        await first.shutdown()
-        await second.shutdown()
-        await node.shutdown()
     }
 
     @Test func `a node that has ended lets go of what its methods hold`() async throws {
         weak var held: Node?
         do {
-            let node = try await LaneNodeTests.node("node")
+            var settings = Cluster.settings("node")
+            settings.lanes = true
+            // Not `forTest`: the scope would hold it.
+            let node = try await Node.start(settings, logger: .silent)
             held = node
             try node.serve("own") { _ in Array(node.boundAddress.utf8) }
             let address = try await Self.ask(node, "own", of: "node")
@@ -385,8 +383,7 @@ import Testing
             await node.shutdown()
         }
         // The node's thread may still have to let go of the last call.
-        for _ in 0..<3_000 where held != nil { _ = poll(nil, 0, 10) }
-        #expect(held == nil)
+        try eventually { held == nil }
     }
 
     @Test func `a task that is cancelled already calls nobody`() async throws {
@@ -406,6 +403,5 @@ import Testing
         }
         let counters = try #require(await node.report()).counters
         #expect(counters.first { $0.name == "calls-made" }?.value == 0)
-        await node.shutdown()
     }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// What a node can be told, and what cannot be (protocol §16).
-@Suite(.threadPool) struct SettingsTests {
+@Suite(.scoped) struct SettingsTests {
     @Test func `the profiles are memberlist's`() {
         typealias Profile = NodeSettings.Profile
         let profiles = [Profile.lan, .wan, .local]
@@ -148,7 +148,6 @@ import Wire
         #expect(await third.join([first.boundAddress]).contacted == 1)
         // These two never spoke by stream: what the second knows of the third is gossip.
         try await second.waits { $0.member(named: "third")?.metadata == tag }
-        for node in [first, second, third] { await node.shutdown() }
     }
 
     @Test(

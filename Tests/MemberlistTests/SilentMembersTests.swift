@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Memberlist
 
 /// The bounded memory of members that do not answer.
-@Suite(.threadPool) struct SilentMembersTests {
+@Suite(.scoped) struct SilentMembersTests {
     private func home(_ number: Int) -> Endpoint {
         let address = AddressBytes(10, 0, UInt8(number >> 8), UInt8(number & 255))
         return Endpoint(address: address, port: 7_946)

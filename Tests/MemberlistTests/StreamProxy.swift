@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import Glibc
-import Reactor
 import Synchronization
-import Testing
+import TestSupport
 
 /// Stands between nodes' streams: passes bytes on, keeps them, and cuts connections where it is
 /// told to.
 ///
-/// Plain blocking sockets on threads of their own.
+/// It ends with the test.
 final class StreamProxy: Sendable {
     /// What one connection has carried.
     struct Record: Sendable {
@@ -21,24 +19,23 @@ final class StreamProxy: Sendable {
         var records: [Record] = []
         /// After how many bytes of each connection, both ways, it is cut; as many as there are.
         var cuts: [Int] = []
-        var isOver = false
     }
 
     private let state = Mutex(State())
-    private let listener: Int32
-    let port: UInt16
+    let port = TestPort.next()
     private let target: Mutex<UInt16>
 
     /// Passes on to `target`, a port of this machine, which may be said later.
     init(to target: UInt16 = 0) throws {
-        let loopback = try #require(SocketAddress(literal: "127.0.0.1", port: 0))
-        let socket = try ListeningSocket.bind(to: loopback)
-        port = socket.address.port
-        // A copy that outlives the socket; a proxy lives as long as its test.
-        listener = dup(socket.number)
-        _ = fcntl(listener, F_SETFL, 0)
         self.target = Mutex(target)
-        Thread.detachNewThread { [self] in accept() }
+        _ = try ScriptedServer(port: port) { [self] dialler, _ in
+            let acceptor = try TestSocket(to: "127.0.0.1:\(self.target.withLock { $0 })")
+            let index = state.withLock { state in
+                state.records.append(Record())
+                return state.records.count - 1
+            }
+            carry([dialler.socket, acceptor], index)
+        }
     }
 
     func lead(to port: UInt16) { target.withLock { $0 = port } }
@@ -51,69 +48,27 @@ final class StreamProxy: Sendable {
 
     var records: [Record] { state.withLock { $0.records } }
 
-    /// Takes no more connections.
-    func close() {
-        state.withLock { $0.isOver = true }
-        shutdown(listener, Int32(SHUT_RDWR))
-    }
-
-    private func accept() {
-        while true {
-            let dialler = Glibc.accept(listener, nil, nil)
-            guard dialler >= 0 else { break }
-            let port = target.withLock { $0 }
-            guard
-                let acceptor = try? HostilePeer.connected(
-                    port: port,
-                    SOCK_STREAM,
-                    from: "127.0.0.1"
-                )
-            else {
-                _ = Glibc.close(dialler)
-                continue
-            }
-            let index = state.withLock { state in
-                state.records.append(Record())
-                return state.records.count - 1
-            }
-            Thread.detachNewThread { [self] in carry(dialler, acceptor, index) }
-        }
-        _ = Glibc.close(listener)
-    }
-
-    private func carry(_ dialler: Int32, _ acceptor: Int32, _ index: Int) {
+    /// `sockets` are those of the dialler and of the acceptor.
+    private func carry(_ sockets: [TestSocket], _ index: Int) {
         var limit: Int?
         var carried = 0
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        var watched = [dialler, acceptor].map {
-            pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
-        }
-        loop: while poll(&watched, 2, -1) >= 0 {
+        var watched = sockets.map { pollfd(fd: $0.descriptor, events: Int16(POLLIN), revents: 0) }
+        loop: while uninterrupted({ poll(&watched, 2, -1) }) >= 0 {
             for side in 0..<2 where watched[side].revents != 0 {
-                let count = recv(watched[side].fd, &buffer, buffer.count, 0)
-                guard count > 0 else { break loop }
-                note(buffer[..<count], side, index)
+                guard let bytes = try? sockets[side].receive(), !bytes.isEmpty else { break loop }
+                note(bytes[...], side, index)
                 // Only those that carry a lane are cut: what one is tells its first byte.
                 if limit == nil, isLane(index) { limit = takeCut() ?? .max }
-                let rest = min(count, (limit ?? .max) - carried)
-                carried += count
-                let other = watched[1 - side].fd
-                guard send(other, buffer, rest, Int32(MSG_NOSIGNAL)) == rest, rest == count else {
+                let rest = Array(bytes.prefix((limit ?? .max) - carried))
+                carried += bytes.count
+                guard (try? sockets[1 - side].send(rest)) != nil, rest.count == bytes.count else {
                     break loop
                 }
             }
         }
-        for socket in [dialler, acceptor] {
-            if let limit, carried > limit { reset(socket) }
-            _ = Glibc.close(socket)
-        }
-    }
-
-    /// Lets the close break the connection: one that ends in order says something else.
-    private func reset(_ socket: Int32) {
-        var now = linger(l_onoff: 1, l_linger: 0)
-        let size = socklen_t(MemoryLayout<linger>.size)
-        setsockopt(socket, SOL_SOCKET, SO_LINGER, &now, size)
+        guard let limit, carried > limit else { return }
+        // The close resets the connection: an orderly end would mean something else.
+        for socket in sockets { socket.set(SO_LINGER, to: linger(l_onoff: 1, l_linger: 0)) }
     }
 
     private func takeCut() -> Int? {

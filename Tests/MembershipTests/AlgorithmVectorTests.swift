@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Replays the lists of algorithms.json that membership computes (protocol §9, §10, §12.1, §13.2).
-@Suite(.threadPool) struct AlgorithmVectorTests {
+@Suite(.scoped) struct AlgorithmVectorTests {
     struct Lists: Decodable {
         let awarenessMax8: [[AwarenessStep]]
         let pushPullScale: [PushPullScale]
@@ -117,7 +117,7 @@ import Wire
 }
 
 /// Replays queue.json on the broadcast queue (protocol §12.1).
-@Suite(.threadPool) struct QueueVectorTests {
+@Suite(.scoped) struct QueueVectorTests {
     struct Script: Decodable {
         let numNodes: Int
         let retransmitLimit: Int
@@ -198,7 +198,7 @@ import Wire
 }
 
 /// Replays ingest.json without keys and labels: what a node delivers and answers (protocol §5.8).
-@Suite(.threadPool) struct IngestVectorTests {
+@Suite(.scoped) struct IngestVectorTests {
     struct Case: Decodable {
         let description: String
         let keyHex: String

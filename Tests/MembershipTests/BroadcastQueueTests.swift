@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// The order in which news is told (protocol §12.1).
-@Suite(.threadPool) struct BroadcastQueueTests {
+@Suite(.scoped) struct BroadcastQueueTests {
     private func broadcast(_ bytes: [UInt8], _ subject: MemberName? = nil) -> Broadcast {
         Broadcast(bytes: bytes, subject: subject, operation: nil)
     }
@@ -98,7 +98,7 @@ extension BroadcastQueue {
 }
 
 /// A list of tickets, beside an array that is sorted again after every step.
-@Suite(.threadPool) struct TicketListTests {
+@Suite(.scoped) struct TicketListTests {
     @Test(arguments: 1...20)
     func `whatever is put in and taken out, the rest is in order`(seed: UInt64) {
         var random = SplitMix64(seed: seed)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Whole clusters on a virtual clock, with each participant's invariants checked on the way.
-@Suite(.threadPool) struct ClusterTests {
+@Suite(.scoped) struct ClusterTests {
     @Test(arguments: [(2, 1), (3, 2), (10, 3), (50, 4)] as [(Int, UInt64)])
     func `everyone learns of everyone`(count: Int, seed: UInt64) {
         var cluster = VirtualCluster(count, seed: seed)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// What a participant says about why a member's state has changed.
-@Suite(.threadPool) struct EvidenceTests {
+@Suite(.scoped) struct EvidenceTests {
     private static var settings: MembershipSettings {
         var settings = MembershipSettings.still
         settings.reportsEvidence = true
@@ -206,7 +206,7 @@ import Wire
 }
 
 /// What others say about a member, and what it says itself.
-@Suite(.threadPool) struct AccusationEvidenceTests {
+@Suite(.scoped) struct AccusationEvidenceTests {
     private func participant(peers: UInt8 = 9) -> Participant {
         var settings = MembershipSettings.still
         settings.reportsEvidence = true

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -146,11 +146,11 @@ private struct FlappingCluster {
     }
 }
 
-@Suite(.threadPool) struct FlappingTests {
-    /// An hour in `scripts/test`.
-    private static let minutes = runsEveryTest ? 60 : 5
+@Suite(.scoped) struct FlappingTests {
+    /// An hour in `scripts/test --peers`.
+    private static let minutes = TestRun.isFull ? 60 : 5
 
-    @Test func `a thousand members that flap for an hour leave nothing behind`() {
+    @Test(.longerWhenAsked) func `a thousand members that flap for an hour leave nothing behind`() {
         var cluster = FlappingCluster()
         for minute in 1...Self.minutes {
             cluster.run(until: .seconds(Double(minute) * 60), flaps: 4)

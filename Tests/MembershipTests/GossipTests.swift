@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Spreading news (protocol §5.7, §12).
-@Suite(.threadPool) struct GossipTests {
+@Suite(.scoped) struct GossipTests {
     private var chatty: MembershipSettings {
         var settings = MembershipSettings.still
         settings.gossipInterval = .milliseconds(200)

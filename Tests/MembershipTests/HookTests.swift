@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// What an application has a say in (protocol §18).
-@Suite(.threadPool) struct HookTests {
+@Suite(.scoped) struct HookTests {
     private func participant(
         peers: UInt8 = 0,
         refusing refusesMember: @escaping @Sendable (Member) -> String?

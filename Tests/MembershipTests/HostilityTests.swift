@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Nonsense in any order must neither trap nor break what must hold.
-@Suite(.threadPool) struct HostilityTests {
+@Suite(.scoped) struct HostilityTests {
     /// Draws messages in which everything is possible and little makes sense.
     struct Nonsense {
         var random: SplitMix64

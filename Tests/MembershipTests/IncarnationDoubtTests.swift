@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// An incarnation that jumps absurdly far is believed from its owner alone.
-@Suite(.threadPool) struct IncarnationDoubtTests {
+@Suite(.scoped) struct IncarnationDoubtTests {
     private let limit = MembershipSettings.still.maximumIncarnationJump
     private let reserve = MembershipSettings.incarnationReserve
 

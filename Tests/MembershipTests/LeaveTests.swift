@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Leaving, and changing metadata (protocol §14).
-@Suite(.threadPool) struct LeaveTests {
+@Suite(.scoped) struct LeaveTests {
     private var chatty: MembershipSettings {
         var settings = MembershipSettings.still
         settings.gossipInterval = .milliseconds(200)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// A member that has moved gets its name back; nobody gets the name of one that lives.
-@Suite(.threadPool) struct NameClaimTests {
+@Suite(.scoped) struct NameClaimTests {
     private let new = home(200)
 
     /// `n0` lived at `home(10)`, and died at the origin, by incarnation 3.

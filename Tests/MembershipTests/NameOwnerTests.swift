@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Two nodes with one name, one of them started by mistake.
-@Suite(.threadPool) struct NameOwnerTests {
+@Suite(.scoped) struct NameOwnerTests {
     private let goodbye = Message.dead(Dead(incarnation: 1, node: "n0", from: "n0"))
 
     /// A table that knows another node, alive, by the name of the fixture.

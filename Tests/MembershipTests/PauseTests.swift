@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// A process that was stopped for minutes and goes on.
-@Suite(.threadPool) struct PauseTests {
+@Suite(.scoped) struct PauseTests {
     @Test func `what was missed in a pause is not made up for`() {
         var participant = Participant.fixture(.lan, peers: 5)
         _ = participant.start(at: .origin)

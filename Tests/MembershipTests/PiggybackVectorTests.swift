@@ -2,7 +2,7 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -12,7 +12,7 @@ import Wire
 ///
 /// The reference forgets the length bytes of the first part; we do not, so where it fills the last
 /// two bytes we may take one broadcast fewer. Never may a packet be longer than the buffer.
-@Suite(.threadPool) struct PiggybackVectorTests {
+@Suite(.scoped) struct PiggybackVectorTests {
     struct Case: Decodable {
         let encryptionVsn: Int
         let messageHex: Hex

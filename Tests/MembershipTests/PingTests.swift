@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Pings that an operator asks for (protocol §11.4).
-@Suite(.threadPool) struct PingTests {
+@Suite(.scoped) struct PingTests {
     private func ping(
         _ participant: inout Participant,
         _ request: RequestID = 1,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// One round of failure detection after another (protocol §11).
-@Suite(.threadPool) struct ProbeTests {
+@Suite(.scoped) struct ProbeTests {
     /// Started, with `peers` members, and advanced to where its first probe has just begun.
     private func probing(
         _ settings: MembershipSettings = .still,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Exchanging whole tables (protocol §8.4, §13).
-@Suite(.threadPool) struct PushPullTests {
+@Suite(.scoped) struct PushPullTests {
     private var pulling: MembershipSettings {
         var settings = MembershipSettings.still
         settings.pushPullInterval = .seconds(30)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Who sends nonsense is not listened to for a while, whoever and however many they are.
-@Suite(.threadPool) struct QuarantineTests {
+@Suite(.scoped) struct QuarantineTests {
     private let stranger = AddressBytes(192, 0, 2, 1)
 
     /// Notes `count` malformed messages of `source` at once; how many of them led to quarantine.

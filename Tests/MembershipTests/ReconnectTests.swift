@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Finding again who was lost.
-@Suite(.threadPool) struct ReconnectTests {
+@Suite(.scoped) struct ReconnectTests {
     private var persistent: MembershipSettings {
         var settings = MembershipSettings.still
         settings.reconnectInterval = .seconds(30)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// What a node does when others are wrong about it, or out of date (protocol §8.1, §8.5, §8.6).
-@Suite(.threadPool) struct RefutationTests {
+@Suite(.scoped) struct RefutationTests {
     private let unbeatable = Incarnation.unbeatable
     private let lastButOne = Incarnation(rawValue: .max - 1)
 

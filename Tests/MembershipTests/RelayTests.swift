@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Pinging on behalf of others (protocol §5.8; Lifeguard IV.A).
-@Suite(.threadPool) struct RelayTests {
+@Suite(.scoped) struct RelayTests {
     private func request(
         _ number: UInt32 = 77,
         wantsNack: Bool = true,

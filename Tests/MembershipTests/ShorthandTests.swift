@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Packets in shorthand stand for the packets that a real node would send.
-@Suite(.threadPool) struct ShorthandTests {
+@Suite(.scoped) struct ShorthandTests {
     private enum Said: Equatable {
         case number(UInt32)
         case message([UInt8])

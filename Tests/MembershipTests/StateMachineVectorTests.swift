@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Replays state_machine.json: messages and merges on a node named self (protocol §8).
-@Suite(.threadPool) struct StateMachineVectorTests {
+@Suite(.scoped) struct StateMachineVectorTests {
     struct Script: Decodable {
         let cidrsAllowed: [String]?
         let deadNodeReclaimSeconds: Int

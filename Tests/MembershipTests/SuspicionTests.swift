@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// A suspect's time, and what shortens and ends it (protocol §8.2, §9).
-@Suite(.threadPool) struct SuspicionTests {
+@Suite(.scoped) struct SuspicionTests {
     private func suspect(
         _ node: MemberName = "n0",
         from accuser: MemberName,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Who gets into the table, who may change what, and who is forgotten (protocol §8).
-@Suite(.threadPool) struct TableTests {
+@Suite(.scoped) struct TableTests {
     @Test func `starting reports the own join and tells of it`() {
         var participant = Participant.fixture()
         #expect(participant.members.map(\.name) == ["self"])
@@ -240,7 +240,7 @@ struct TableEntry: Decodable, Equatable {
 }
 
 /// The index of names, beside a dictionary that does the same.
-@Suite(.threadPool) struct NameIndexTests {
+@Suite(.scoped) struct NameIndexTests {
     /// Few different hashes, so that much has to be placed behind something else.
     private func hash(_ slot: Int) -> Int { slot % 5 == 0 ? 7 : (slot &* 0x9E37_79B9) >> 3 }
 

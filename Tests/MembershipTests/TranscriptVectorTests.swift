@@ -2,7 +2,7 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
@@ -10,7 +10,7 @@ import Wire
 
 /// Replays transcripts.json without keys and labels: both sides of push/pulls and pings over
 /// streams (protocol §6.2, §6.4, §13.3).
-@Suite(.threadPool) struct TranscriptVectorTests {
+@Suite(.scoped) struct TranscriptVectorTests {
     struct Case: Decodable {
         let action: String
         let description: String

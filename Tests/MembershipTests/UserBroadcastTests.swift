@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Broadcasts of the application beside membership messages (protocol §12).
-@Suite(.threadPool) struct UserBroadcastTests {
+@Suite(.scoped) struct UserBroadcastTests {
     private var chatty: MembershipSettings {
         var settings = MembershipSettings.still
         settings.gossipInterval = .milliseconds(200)

@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Membership
 
 /// Replays verify_protocol.json (protocol §7).
-@Suite(.threadPool) struct VersionAgreementTests {
+@Suite(.scoped) struct VersionAgreementTests {
     struct Case: Decodable {
         let local: [Entry]
         let ok: Bool

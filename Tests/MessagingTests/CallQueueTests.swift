@@ -2,10 +2,10 @@
 
 import Determinism
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct CallQueueTests {
+@Suite(.scoped) struct CallQueueTests {
     private static func at(_ seconds: Int64) -> Instant { Instant.origin + .seconds(seconds) }
 
     private static func served(_ limits: CallQueueLimits = CallQueueLimits()) -> CallQueue {

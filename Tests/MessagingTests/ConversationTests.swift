@@ -2,10 +2,10 @@
 
 import Determinism
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
-@Suite(.threadPool) struct ConversationTests {
+@Suite(.scoped) struct ConversationTests {
     private let pinger = ConversationSettings(interval: .seconds(3), answers: true)
     private let ponger = ConversationSettings(interval: nil, answers: true)
 

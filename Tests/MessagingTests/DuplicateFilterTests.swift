@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Messaging
 
-@Suite(.threadPool) struct DuplicateFilterTests {
+@Suite(.scoped) struct DuplicateFilterTests {
     private func at(_ seconds: Int64) -> Instant { .origin + .seconds(seconds) }
 
     @Test func `the same bytes from the same address within a while are a repetition`() {

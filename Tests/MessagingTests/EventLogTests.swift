@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Messaging
 
-@Suite(.threadPool) struct EventLogTests {
+@Suite(.scoped) struct EventLogTests {
     private func log(
         _ events: [(EventType, String)] = [],
         events limit: Int = 10,

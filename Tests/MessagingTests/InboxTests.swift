@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Messaging
 
-@Suite(.threadPool) struct InboxTests {
+@Suite(.scoped) struct InboxTests {
     private static func message(_ text: String) -> InboxMessage {
         InboxMessage(
             receivedAtUnixMilliseconds: 1,

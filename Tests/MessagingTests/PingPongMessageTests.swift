@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Messaging
-import TestThreads
+import TestSupport
 import Testing
 
 /// What Go 1.19's encoding/json answers to the same bytes, but for `null` and `{}`, which it
 /// reads as an empty message and we hand to the application.
-@Suite(.threadPool) struct PingPongMessageTests {
+@Suite(.scoped) struct PingPongMessageTests {
     @Test(arguments: [
         (#"{"key":"ping","value":0}"#, "ping", UInt64(0)),
         (#"{"value":7,"key":"pong"}"#, "pong", 7),

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import MulticastDNS
 
 /// Members that find each other by multicast DNS.
-@Suite(.threadPool) struct ClusterServiceTests {
+@Suite(.scoped) struct ClusterServiceTests {
     private static let own = ClusterService.Member(address: [10, 0, 0, 7], port: 7_946)
 
     private func service(_ cluster: String = "demo") throws -> ClusterService {
@@ -115,7 +115,7 @@ import Testing
 }
 
 /// Messages that somebody made to do harm, or that were cut.
-@Suite(.threadPool) struct DNSReaderTests {
+@Suite(.scoped) struct DNSReaderTests {
     private static let head: [UInt8] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0]
 
     @Test(

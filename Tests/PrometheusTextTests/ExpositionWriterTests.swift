@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import PrometheusText
 
 /// Prometheus's text format, version 0.0.4, line by line.
-@Suite(.threadPool) struct ExpositionWriterTests {
+@Suite(.scoped) struct ExpositionWriterTests {
     private static func text(_ write: (inout ExpositionWriter) -> Void) -> String {
         var writer = ExpositionWriter()
         write(&writer)

@@ -2,11 +2,11 @@
 
 import CoreMetrics
 import PrometheusText
-import TestThreads
+import TestSupport
 import Testing
 
 /// The backend of swift-metrics, through its facade.
-@Suite(.threadPool) struct MetricsRegistryTests {
+@Suite(.scoped) struct MetricsRegistryTests {
     private static func text(_ registry: MetricsRegistry) -> String {
         var writer = ExpositionWriter()
         registry.write(to: &writer)

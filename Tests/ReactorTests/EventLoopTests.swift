@@ -3,7 +3,7 @@
 import Determinism
 import Glibc
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Reactor
@@ -30,7 +30,7 @@ func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async throws {
     }
 }
 
-@Suite(.threadPool) struct EventLoopTests {
+@Suite(.scoped) struct EventLoopTests {
     @Test func `deadlines run in order and never early`() async throws {
         let notes = Notes()
         try await onLoop { loop in
@@ -98,7 +98,11 @@ func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async throws {
             let ran = Atomic(0)
             let remote = try LoopThread.start(name: "test") { _ in }
             remote.post { $0.stop() }
-            while remote.post({ _ in ran.add(1, ordering: .relaxed) }) { accepted += 1 }
+            while remote.post({ _ in ran.add(1, ordering: .relaxed) }) {
+                accepted += 1
+                // On a busy machine, the loop would otherwise find a million jobs.
+                if accepted.isMultiple(of: 100) { sched_yield() }
+            }
             await withCheckedContinuation { continuation in
                 remote.whenClosed { continuation.resume() }
             }
@@ -127,7 +131,7 @@ func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async throws {
         }
         play(1_000, at: 0)
         let expected = 1_000 + (1...10).reduce(0) { $0 + $1 * 5 }
-        for _ in 0..<30_000 where seen.load(ordering: .relaxed) < expected { _ = poll(nil, 0, 1) }
+        try eventually { seen.load(ordering: .relaxed) >= expected }
         #expect(seen.load(ordering: .relaxed) == expected)
         for remote in remotes { remote.post { $0.stop() } }
     }
@@ -224,7 +228,7 @@ func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async throws {
     }
 }
 
-@Suite(.threadPool) struct RandomWordsTests {
+@Suite(.scoped) struct RandomWordsTests {
     @Test func `no word comes twice, over many batches and from two sources`() {
         var (one, other) = (RandomWords(), RandomWords())
         let words = (0..<500).flatMap { _ in [one.next(), other.next()] }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Reactor
 
-@Suite(.threadPool) struct BufferTests {
+@Suite(.scoped) struct BufferTests {
     @Test func `a packet socket gets the buffers that it asks for`() throws {
         let address = try #require(SocketAddress(literal: "127.0.0.1", port: 0))
         let socket = try DatagramSocket(
@@ -24,7 +24,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct ErrorTests {
+@Suite(.scoped) struct ErrorTests {
     @Test func `an error of one connection is not one of the listening socket`() {
         // accept(2), "Error handling".
         for code in [ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET, EHOSTUNREACH, ENETUNREACH] {
@@ -44,7 +44,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct SocketAddressTests {
+@Suite(.scoped) struct SocketAddressTests {
     @Test(arguments: [
         ("127.0.0.1", "127.0.0.1:80"), ("::1", "[::1]:80"), ("2001:db8::a", "[2001:db8::a]:80"),
         ("::ffff:1.2.3.4", "[::ffff:1.2.3.4]:80"),
@@ -99,7 +99,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct ListeningSocketTests {
+@Suite(.scoped) struct ListeningSocketTests {
     @Test func `an address is unused until somebody listens there`() throws {
         let any = try #require(SocketAddress(literal: "127.0.0.1", port: 0))
         let unused = try ListeningSocket.unusedAddress(any)
@@ -110,7 +110,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct DatagramSocketTests {
+@Suite(.scoped) struct DatagramSocketTests {
     private let loopback = SocketAddress.ipv4(address: 0x7F00_0001, port: 0)
 
     @Test func `many datagrams go in few calls and come whole`() throws {
@@ -151,7 +151,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct StreamSocketTests {
+@Suite(.scoped) struct StreamSocketTests {
     @Test func `a stream is known to be taken when its end is acknowledged`() async throws {
         let loopback = SocketAddress.ipv4(address: 0x7F00_0001, port: 0)
         let listener = try ListeningSocket.bind(to: loopback)
@@ -160,15 +160,9 @@ import Testing
         let written = try payload.withUnsafeBytes { try client.write($0) }
         #expect(written == .bytes(3))
         try client.shutdownWriting()
-        var taken = false
         // The kernel may delay an acknowledgement, and does not report it.
-        let deadline = ContinuousClock.now + .seconds(20)
-        while !taken, ContinuousClock.now < deadline {
-            taken = try client.endIsAcknowledged()
-            if !taken { poll(nil, 0, 5) }
-        }
         // The connection is not accepted: the peer's system has taken the bytes.
-        #expect(taken)
+        try eventually { try client.endIsAcknowledged() }
         guard let server = try listener.accept() else {
             Issue.record("no connection waits")
             return
@@ -191,9 +185,8 @@ import Testing
     }
 
     @Test func `a unix socket is private from its first moment`() throws {
-        let path = "/tmp/reactor-test-\(getpid())-\(UInt32.random(in: .min ... .max)).sock"
+        let path = Temporary.path()
         let listener = try ListeningSocket.bind(to: .unix(path: path))
-        defer { unlink(path) }
         var status = stat()
         #expect(stat(path, &status) == 0)
         #expect(status.st_mode & 0o777 == 0o600)

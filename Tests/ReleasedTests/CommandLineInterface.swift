@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
+import TestSupport
 
 /// What a program says that can be typed, as ArgumentParser's `--experimental-dump-help` has it.
 struct CommandLineInterface {
@@ -9,7 +9,7 @@ struct CommandLineInterface {
     let lines: [String]
 
     init(of program: String) throws {
-        let outcome = try BuiltProgram(program).run(["--experimental-dump-help"])
+        let outcome = try TestProgram(program).run(["--experimental-dump-help"])
         let help = try JSONDecoder().decode(Help.self, from: Data(outcome.output.utf8))
         lines = help.command.lines(below: "")
     }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// A client that was written for a released `openapi.yaml` finds everything in today's.
 ///
 /// `scripts/check-api` asks a running node whether it behaves as the description of 0.1.0 says.
-@Suite(.threadPool) struct DescriptionTests {
+@Suite(.scoped) struct DescriptionTests {
     @Test(arguments: ["openapi.yaml", "openapi-0.2.0.yaml"])
     func `every path, parameter, status, property and value that was released is described`(
         record: String

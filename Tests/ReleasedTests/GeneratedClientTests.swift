@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Generators of clients understand `openapi.yaml`.
 ///
 /// `scripts/generate-clients` has real ones make clients. This finds the forms that break them, in
 /// a second and without them.
-@Suite(.threadPool) struct GeneratedClientTests {
+@Suite(.scoped) struct GeneratedClientTests {
     @Test func `openapi.yaml has no form that generators of clients break on`() throws {
         let file = Released.root.appending(path: "openapi.yaml")
         let forms = DescriptionForms(try YAMLTree.read(Data(contentsOf: file)))

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// A data directory that a released version left, opened by today's `pingd`.
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
-@Suite(.threadPool) struct JournalTests {
+@Suite(.scoped) struct JournalTests {
     static let formats = ["journal-v1", "journal-v2", "journal-v3"]
     private static let durable = 1...3
 
     private static func expectSame(
-        _ answer: LocalRequest.Answer,
+        _ answer: TestResponse,
         as file: String,
         status: Int = 200,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
         #expect(answer.status == status, "\(file)", sourceLocation: sourceLocation)
-        let losses = try JSONDifference().losses(from: Released.data(file), to: answer.body)
+        let losses = try JSONDifference().losses(from: Released.data(file), to: Data(answer.bytes))
         #expect(losses.isEmpty, "\(file): \(losses)", sourceLocation: sourceLocation)
     }
 
@@ -27,9 +26,8 @@ import Testing
     func `a released journal has its messages, consumers, dead letters and durable ones`(
         format: String
     ) throws {
-        let nobody = try UnansweredPort()
-        let journal = try ReleasedJournal(format, member: nobody.address)
-        let node = try LocalNode("one", ["--data-dir", journal.path])
+        let journal = try ReleasedJournal(format)
+        let node = try NodeProcess("one", ["--data-dir", journal.path])
         try Self.expectSame(node.ask("GET /messages?limit=1000"), as: "\(format)/messages.json")
         try Self.expectSame(node.ask("GET /consumers"), as: "\(format)/consumers.json")
         try Self.expectSame(
@@ -46,9 +44,8 @@ import Testing
 
     @Test(arguments: formats)
     func `a consumer of a released journal goes on where it was`(format: String) throws {
-        let nobody = try UnansweredPort()
-        let journal = try ReleasedJournal(format, member: nobody.address)
-        let node = try LocalNode("one", ["--data-dir", journal.path])
+        let journal = try ReleasedJournal(format)
+        let node = try NodeProcess("one", ["--data-dir", journal.path])
         // `mail` acknowledges what it leased from the released version, and gets what follows.
         let leased = try Lease(Released.data("\(format)/leased.json"))
         let numbers = leased.messages.map(\.seq)
@@ -57,12 +54,15 @@ import Testing
             body: #"{"consumer":"mail","seqs":\#(numbers)}"#
         )
         #expect(answer.status == 200)
-        let result = try JSONDecoder().decode(AckResult.self, from: answer.body)
+        let result = try answer.decoded(AckResult.self)
         #expect(result == AckResult(acknowledged: numbers.count, unknown: []))
         let all = try Lease(Released.data("\(format)/messages.json")).messages.map(\.seq)
         for (consumer, had) in [("mail", 5), ("audit", 3)] {
             let page = try node.ask("GET /messages?consumer=\(consumer)&lease=1m&limit=1000")
-            #expect(try Lease(page.body).messages.map(\.seq) == Array(all[had...]), "\(consumer)")
+            #expect(
+                try page.decoded(Lease.self).messages.map(\.seq) == Array(all[had...]),
+                "\(consumer)"
+            )
         }
         try node.stop()
     }
@@ -71,13 +71,13 @@ import Testing
     func `durable messages of a released journal reach the member that it knows`(
         format: String
     ) throws {
-        let two = try LocalNode("two")
+        let two = try NodeProcess("two")
         let journal = try ReleasedJournal(format, member: two.address)
-        let one = try LocalNode("one", ["--data-dir", journal.path])
+        let one = try NodeProcess("one", ["--data-dir", journal.path])
         var texts: [String?] = []
         var next = "GET /messages?wait=30s&after=0"
         while texts.count < Self.durable.count {
-            let page = try Lease(two.ask(next).body)
+            let page = try two.ask(next).decoded(Lease.self)
             let last = try #require(page.messages.last, "only \(texts) came within 30 s")
             texts += page.messages.map(\.text)
             next = "GET /messages?wait=30s&after=\(last.seq)"
@@ -100,11 +100,10 @@ import Testing
     }
 
     @Test func `a released journal has the members that died, and their history`() throws {
-        let nobody = try UnansweredPort()
-        let journal = try ReleasedJournal("journal-v3", member: nobody.address)
-        let node = try LocalNode("one", ["--data-dir", journal.path])
+        let journal = try ReleasedJournal("journal-v3")
+        let node = try NodeProcess("one", ["--data-dir", journal.path])
         try Self.expectSame(node.ask("GET /history"), as: "journal-v3/history.json")
-        let former = try JSONDecoder().decode(Former.self, from: node.ask("GET /members/two").body)
+        let former = try node.ask("GET /members/two").decoded(Former.self)
         #expect(
             former
                 == (try JSONDecoder().decode(

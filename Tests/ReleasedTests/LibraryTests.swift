@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 /// A program that was written for a released version of the library compiles with this one.
-@Suite(.threadPool) struct LibraryTests {
-    @Test(.enabled(if: PublicInterface.hasCompiler, "needs swift in PATH"))
+@Suite(.scoped) struct LibraryTests {
+    @Test(.enabled(if: TestRun.has("swift"), "needs swift in PATH"))
     func `the library has every public declaration that was released`() throws {
         try Released.expectKept(
             "Memberlist.txt",

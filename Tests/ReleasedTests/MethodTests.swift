@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import HTTP1
 import HTTPServer
 import Logging
 import Memberlist
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 
 /// Today's nodes and released ones understand each other's calls of the methods `pingd.*`
@@ -15,17 +14,17 @@ import Testing
 ///
 /// `MixedCluster` compares the bytes. The tests cause the calls, and look at what each node has
 /// made of the recorded bytes.
-@Suite(.threadPool) struct MethodTests {
+@Suite(.scoped) struct MethodTests {
     /// Fails unless the response has this status, and at least what `json` has.
     private static func expect(
-        _ answer: LocalRequest.Answer,
+        _ answer: TestResponse,
         _ status: Int = 200,
         has json: String,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
-        let text: Comment = "\(String(decoding: answer.body, as: UTF8.self))"
+        let text: Comment = "\(answer.body)"
         let losses = try JSONDifference(growing: ["findings", "messages"])
-            .losses(from: Data(json.utf8), to: answer.body)
+            .losses(from: Data(json.utf8), to: Data(answer.bytes))
         #expect(answer.status == status, text, sourceLocation: sourceLocation)
         #expect(losses == [], text, sourceLocation: sourceLocation)
     }
@@ -53,7 +52,7 @@ import Testing
 
     @Test func `events pass between today's node and a released one`() async throws {
         try await MixedCluster.run("event", of: "pingd.event") { cluster in
-            let reader = try BuiltProgram("pingctl").start([
+            let reader = try TestProgram("pingctl").start([
                 "events", "--url", cluster.callee.url, "--types", "user-event", "--after", "0",
                 "--output", "ndjson",
             ])
@@ -71,7 +70,7 @@ import Testing
         try await MixedCluster.run("query", of: "pingd.query") { cluster in
             // After this poll the query waits for the program, however late that starts.
             #expect(try cluster.callee.ask("GET /queries/next?names=upper").status == 204)
-            let program = try BuiltProgram("pingctl").start(
+            let program = try TestProgram("pingctl").start(
                 ["query", "serve", "upper", "--url", cluster.callee.url, "--", "tr", "a-z", "A-Z"],
                 environment: ["PATH": "/usr/bin:/bin"]
             )
@@ -89,7 +88,7 @@ import Testing
 
     @Test func `today's node and a released one forget a member for each other`() async throws {
         try await MixedCluster.run("forget", of: "pingd.forget") { cluster in
-            func forget(_ name: String) throws -> LocalRequest.Answer {
+            func forget(_ name: String) throws -> TestResponse {
                 try cluster.caller.ask("POST /members/\(name)/forget?timeout=60s")
             }
             try Self.expect(forget("two"), has: #"{"forgotten":["released"],"silent":[]}"#)
@@ -135,7 +134,7 @@ import Testing
                 has: #"{"code":"unknown-member"}"#
             )
             let metrics = try cluster.caller.ask("GET /nodes/released/metrics")
-            #expect(metrics.status == 200 && metrics.body.starts(with: "# HELP ".utf8))
+            #expect(metrics.status == 200 && metrics.body.hasPrefix("# HELP "))
         }
     }
 
@@ -150,7 +149,7 @@ import Testing
                     """
             )
             // Only the released node knows why `two` is dead.
-            #expect(String(decoding: doctor.body, as: UTF8.self).contains("no program listens"))
+            #expect(doctor.body.contains("no program listens"))
         }
     }
 
@@ -163,7 +162,7 @@ import Testing
         let application = try Server.start(
             ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
             router: router,
-            logger: Logger(label: "application") { _ in SwiftLogNoOpLogHandler() }
+            logger: .silent
         )
         defer { application.beginShutdown(grace: .zero) }
         let arguments = [
@@ -174,7 +173,7 @@ import Testing
             let answer = try cluster.caller
                 .ask("POST /proxy/released/app/echo?a=1", fields: fields, body: "hello")
             #expect(answer.status == 200)
-            #expect(String(decoding: answer.body, as: UTF8.self) == "a=1 note hello")
+            #expect(answer.body == "a=1 note hello")
             try Self.expect(
                 cluster.caller.ask("GET /proxy/released/other", fields: fields),
                 403,

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Logging
 import Memberlist
 import Synchronization
-import TestThreads
+import TestNodes
+import TestSupport
 import Testing
 
 /// Two of today's `pingd`, and between them a member that speaks as a released one did.
@@ -17,9 +17,9 @@ import Testing
 /// write themselves is compared with the record. Without a record, their bytes pass and become one.
 struct MixedCluster {
     /// Is called `caller`, and has an empty data directory.
-    let caller: LocalNode
+    let caller: NodeProcess
     /// Is called `one`, and has the data of `journal-v3`: dead letters, and the dead member `two`.
-    let callee: LocalNode
+    let callee: NodeProcess
     /// The node `released` beside `callee`, for calls that prepare a test.
     let peer: Node
 
@@ -40,24 +40,17 @@ struct MixedCluster {
             atPath: Released.folder.appending(path: path).path()
         )
         let released = Released.isRecording && !exists ? nil : try ReleasedCall.read(path)
-        let nobody = try UnansweredPort()
-        let journal = try ReleasedJournal("journal-v3", member: nobody.address)
-        // Beside the copy of the journal, so that it is removed with that.
-        let folder = journal.path + "-caller"
+        let journal = try ReleasedJournal("journal-v3")
         let keyed = ["--key", Data(key).base64EncodedString()]
-        let caller = try LocalNode("caller", keyed + ["--data-dir", folder])
-        let callee = try LocalNode("one", keyed + ["--data-dir", journal.path] + arguments)
-        let calls = try await withMember(beside: caller) { front in
-            try await withMember(beside: callee) { back in
-                let relay = CallRelay(released, to: back)
-                try front.serve(method) { try await relay.answer($0) }
-                try await body(MixedCluster(caller: caller, callee: callee, peer: back))
-                try caller.stop()
-                return await relay.calls
-            }
-        }
+        let caller = try NodeProcess("caller", keyed + ["--data-dir", Temporary.path()])
+        let callee = try NodeProcess("one", keyed + ["--data-dir", journal.path] + arguments)
+        let (front, back) = (try await member(beside: caller), try await member(beside: callee))
+        let relay = CallRelay(released, to: back)
+        try front.serve(method) { try await relay.answer($0) }
+        try await body(MixedCluster(caller: caller, callee: callee, peer: back))
+        try caller.stop()
+        let calls = await relay.calls
         try callee.stop()
-        withExtendedLifetime((nobody, journal)) {}
         guard let released else { return try ReleasedCall.write(calls, to: path) }
         #expect(calls.count == released.count)
         for (now, then) in zip(calls, released) {
@@ -66,25 +59,13 @@ struct MixedCluster {
         }
     }
 
-    private static func withMember<Value>(
-        beside pingd: LocalNode,
-        _ body: (Node) async throws -> Value
-    ) async throws -> Value {
-        var settings = NodeSettings(name: "released")
-        (settings.bindAddress, settings.bindPort) = ("127.0.0.1", 0)
-        (settings.label, settings.keys, settings.lanes) = (TestLabel.bytes, [key], true)
-        let logger = Logger(label: "released") { _ in SwiftLogNoOpLogHandler() }
-        let node = try await Node.start(settings, logger: logger)
-        do {
-            try #require(await node.join([pingd.address]).contacted == 1)
-            try pingd.wait(forMembers: 2)
-            let value = try await body(node)
-            await node.shutdown()
-            return value
-        } catch {
-            await node.shutdown()
-            throw error
+    private static func member(beside pingd: NodeProcess) async throws -> Node {
+        let node = try await Node.forTest("released") { settings in
+            (settings.profile, settings.keys, settings.lanes) = (.lan, [key], true)
         }
+        try #require(await node.join([pingd.address]).contacted == 1)
+        try pingd.wait(forMembers: 2)
+        return node
     }
 }
 

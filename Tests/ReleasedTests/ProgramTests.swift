@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Scripts, unit files and configurations that were written for a released version work with the
 /// present programs.
-@Suite(.threadPool) struct ProgramTests {
+@Suite(.scoped) struct ProgramTests {
     @Test(arguments: ["pingd", "pingctl"])
     func `a program has every command and option that was released`(program: String) throws {
         try Released.expectKept(
@@ -29,7 +28,7 @@ import Testing
 
     @Test(.unlabelled, arguments: ["lan", "wan", "local"])
     func `each setting has the default that was released`(profile: String) throws {
-        let pingd = try BuiltProgram("pingd")
+        let pingd = try TestProgram("pingd")
         let outcome = try pingd.run(["--name", "node1", "--profile", profile, "--check-config"])
         let present = outcome.output.split(separator: "\n").map { line in
             // Behind the value stands where it comes from.
@@ -72,7 +71,6 @@ import Testing
         _ invocation: ([String], URL) throws -> ([String], [String: String])
     ) throws {
         let folder = try Self.folder()
-        defer { try? FileManager.default.removeItem(at: folder) }
         let text = String(decoding: try Released.data("settings/\(path)"), as: UTF8.self)
             .replacingOccurrences(of: "FOLDER", with: folder.path())
         let parts = text.components(separatedBy: "---\n")
@@ -81,7 +79,7 @@ import Testing
             let lines = part.split(separator: "\n").map(String.init)
             let hasName = lines.contains { $0.contains(#/^(--name |PINGD_NAME=|name:)/#) }
             let (arguments, environment) = try invocation(lines, folder)
-            let outcome = try BuiltProgram("pingd").run(
+            let outcome = try TestProgram("pingd").run(
                 arguments + (hasName ? [] : ["--name", "n"]) + ["--check-config"],
                 environment: environment
             )
@@ -107,9 +105,7 @@ import Testing
 
     /// A folder with the files that settings name, for their owner alone.
     private static func folder() throws -> URL {
-        let folder = FileManager.default.temporaryDirectory
-            .appending(path: "pingd-released-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: false)
+        let folder = try Temporary.folder()
         for (name, text) in [
             ("keyring", #"["AAECAwQFBgcICQoLDA0ODw=="]"#), ("tokens", "released-token read,send\n"),
         ] {
@@ -121,9 +117,9 @@ import Testing
             )
             #expect(isMade, "\(path)")
         }
-        let made = try BuiltProgram(path: "/bin/sh")
+        let made = try TestProgram(path: "/bin/sh")
             .run([
-                "-c", #"cd "$1" && "$0" tls init n"#, BuiltProgram("pingctl").path, folder.path(),
+                "-c", #"cd "$1" && "$0" tls init n"#, TestProgram("pingctl").path, folder.path(),
             ])
         #expect(made.status == 0, "\(made.errors)")
         return folder
@@ -131,23 +127,23 @@ import Testing
 
     @Test func `programs end with the exit codes that were released`() throws {
         let folder = try Self.folder()
-        defer { try? FileManager.default.removeItem(at: folder) }
         let tokens = folder.appending(path: "tokens").path()
-        let (nobody, silent) = (try UnansweredPort(), try UnansweredPort(listens: true))
-        let node = try LocalNode("one")
-        let peer = try LocalNode("two", ["--http-token-file", tokens])
-        let calm = try LocalNode("calm", ["--key", "AAECAwQFBgcICQoLDA0ODw=="])
-        let journal = try ReleasedJournal("journal-v3", member: nobody.address)
-        let ailing = try LocalNode("one", ["--data-dir", journal.path])
-        let programs = URL(filePath: try BuiltProgram("pingd").path).deletingLastPathComponent()
+        let silent = try ScriptedServer { peer, _ in try peer.skipUntilClose() }
+        let node = try NodeProcess("one")
+        let peer = try NodeProcess("two", ["--http-token-file", tokens])
+        let calm = try NodeProcess("calm", ["--key", "AAECAwQFBgcICQoLDA0ODw=="])
+        let journal = try ReleasedJournal("journal-v3")
+        let ailing = try NodeProcess("one", ["--data-dir", journal.path])
+        let programs = TestProgram.folder
         let environment = [
             "PATH": "\(programs.path()):/usr/bin:/bin", "NODE": node.url, "GUARDED": peer.url,
-            "PEER": peer.address, "NOBODY": nobody.address, "SILENT": silent.address,
+            "PEER": peer.address, "NOBODY": TestPort.address(),
+            "SILENT": "127.0.0.1:\(silent.listener.port)",
             "CALM": calm.url, "AILING": ailing.url, "FOLDER": folder.path(),
         ]
         for line in try Released.lines("exit-codes.txt") {
             let words = line.split(separator: " ", maxSplits: 1)
-            let outcome = try BuiltProgram(path: "/bin/sh")
+            let outcome = try TestProgram(path: "/bin/sh")
                 .run(["-c", String(words[1])], environment: environment)
             #expect("\(outcome.status)" == words[0], "\(words[1])\n\(outcome.errors)")
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
+import TestSupport
 
 /// What the compiler says is public in a module that was built beside the tests.
 ///
@@ -14,19 +14,10 @@ struct PublicInterface {
     /// One line for each declaration, `PARENT: DECLARATION`, and for each conformance.
     let lines: [String]
 
-    /// Whether `swift` can be asked.
-    static let hasCompiler = searchPath.split(separator: ":")
-        .contains { FileManager.default.isExecutableFile(atPath: "\($0)/swift") }
-    private static let searchPath = ProcessInfo.processInfo.environment["PATH"] ?? ""
-    /// Where the compiler keeps its cache.
-    private static let home = FileManager.default.homeDirectoryForCurrentUser.path()
-
     init(of module: String) throws {
         let files = FileManager.default
-        let output = files.temporaryDirectory.appending(path: "pingd-symbols-\(UUID().uuidString)")
-        try files.createDirectory(at: output, withIntermediateDirectories: false)
-        defer { try? files.removeItem(at: output) }
-        let build = URL(filePath: try BuiltProgram("pingd").path).deletingLastPathComponent()
+        let output = try Temporary.folder()
+        let build = TestProgram.folder
         // Modules in C that the module uses, by the maps that the build made for them.
         let maps = try files.contentsOfDirectory(atPath: build.path())
             .map { build.appending(path: "\($0)/module.modulemap").path() }
@@ -50,8 +41,7 @@ struct PublicInterface {
     }
 
     private static func swift(_ arguments: [String]) throws -> String {
-        let outcome = try BuiltProgram(path: "/usr/bin/env")
-            .run(["swift"] + arguments, environment: ["PATH": searchPath, "HOME": home])
+        let outcome = try TestProgram(installed: "swift").run(arguments)
         guard outcome.status == 0 else { throw Unreadable(errors: outcome.errors) }
         return outcome.output
     }

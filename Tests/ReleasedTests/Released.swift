@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 /// The files of `Tests/Released`.
 enum Released {
-    static let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+    static let root = Repository.root
     static let folder = root.appending(path: "Tests/Released")
 
     /// Whether what is new becomes a promise: with each release, and at no other time.

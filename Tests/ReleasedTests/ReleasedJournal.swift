@@ -2,6 +2,7 @@
 
 import CSQLite
 import Foundation
+import TestSupport
 
 /// A copy of a released data directory that has not aged since its node was killed.
 ///
@@ -9,20 +10,18 @@ import Foundation
 /// clock from where it stood last (`state.wall`). The copy says that the clock stood at the present
 /// moment, on another machine: so no record expires before the test looks at it, however old the
 /// files are.
-final class ReleasedJournal {
+struct ReleasedJournal {
     struct Refused: Error { let sentence: String }
 
     /// What `--data-dir` names.
     let path: String
-    private let root: URL
 
     /// - `member`: where the member that the journal knows is looked for, `127.0.0.1:PORT`.
-    init(_ name: String, member: String) throws {
+    init(_ name: String, member: String = TestPort.address()) throws {
         let files = FileManager.default
-        root = files.temporaryDirectory.appending(path: "pingd-released-\(UUID().uuidString)")
+        let root = try Temporary.folder()
         let (draft, data) = (root.appending(path: "draft"), root.appending(path: "data"))
         path = data.path()
-        try files.createDirectory(at: root, withIntermediateDirectories: false)
         try files.copyItem(at: Released.folder.appending(path: "\(name)/data"), to: draft)
         let now = Int(Date().timeIntervalSince1970 * 1_000)
         try Self.change(
@@ -44,8 +43,6 @@ final class ReleasedJournal {
             }
         }
     }
-
-    deinit { try? FileManager.default.removeItem(at: root) }
 
     /// Carries out the statements, then `body` while the database is open.
     ///

@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Replays coordinates.json: docs/serf-protocol.md §17.
-@Suite(.threadPool) struct CoordinateVectorTests {
+@Suite(.scoped) struct CoordinateVectorTests {
     struct Step: Decodable {
         let accepted: Bool
         let after: VectorValue

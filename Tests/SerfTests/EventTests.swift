@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// User events: docs/serf-protocol.md §12.
-@Suite(.threadPool) struct EventTests {
+@Suite(.scoped) struct EventTests {
     @Test func `an event above the limit is refused, and one below is not`() throws {
         var serf = Sample.participant()
         // 512 bytes less the 30 that §12 names.

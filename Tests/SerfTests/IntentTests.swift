@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Joining and leaving: docs/serf-protocol.md §7 to §11.
-@Suite(.threadPool) struct IntentTests {
+@Suite(.scoped) struct IntentTests {
     @Test func `a member that says so has left, and one that does not has failed`() {
         var serf = Sample.participant(knowing: 3)
         let intent = LeaveIntent(time: 4, node: "n1").message

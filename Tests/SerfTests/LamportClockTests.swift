@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Serf
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// The clock of a node that only tells Serf of its leave.
-@Suite(.threadPool) struct LamportClockTests {
+@Suite(.scoped) struct LamportClockTests {
     private static let state: [UInt8] = [2, 0x81, 0xA5] + Array("LTime".utf8) + [100]
 
     @Test func `a leave is written as Serf reads it`() throws {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Replays messages.json and tags.json: docs/serf-protocol.md §3 to §5.
-@Suite(.threadPool) struct MessageVectorTests {
+@Suite(.scoped) struct MessageVectorTests {
     struct Case: Decodable {
         let versions: [String]
         let kind: String
@@ -124,7 +124,7 @@ import Wire
 }
 
 /// Replays tags.json: docs/serf-protocol.md §5.
-@Suite(.threadPool) struct TagVectorTests {
+@Suite(.scoped) struct TagVectorTests {
     struct Case: Decodable {
         let versions: [String]
         let kind: String

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Queries and their answers: docs/serf-protocol.md §13 to §16.
-@Suite(.threadPool) struct QueryTests {
+@Suite(.scoped) struct QueryTests {
     private func answer(_ key: QueryKey, from number: Int, _ payload: [UInt8]?) -> [UInt8] {
         QueryResponse(to: key, from: Sample.name(number), payload: payload).encoded(as: .response)
     }
@@ -162,7 +162,7 @@ import Wire
 }
 
 /// Expressions of filters: docs/serf-protocol.md §13.2.
-@Suite(.threadPool) struct ExpressionTests {
+@Suite(.scoped) struct ExpressionTests {
     @Test(arguments: [
         ("", "x", true), ("b", "abc", true), ("^b", "abc", false), ("c$", "abc", true),
         ("^(a|b)+$", "abba", true), ("^a{2,3}$", "aaaa", false), ("^a{2,}$", "aaaa", true),

@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Replays queries.json: docs/serf-protocol.md §13 to §16.
-@Suite(.threadPool) struct QueryVectorTests {
+@Suite(.scoped) struct QueryVectorTests {
     static let cases = Vectors.cases("serf/queries", as: VectorValue.self)
 
     /// Keys are as in the file: the decoder leaves those of dictionaries alone.
@@ -194,7 +194,7 @@ import Wire
 }
 
 /// Replays the internal queries of queries.json: docs/serf-protocol.md §14 to §16.
-@Suite(.threadPool) struct InternalQueryVectorTests {
+@Suite(.scoped) struct InternalQueryVectorTests {
     private static func cases(_ kind: String) -> [VectorValue] {
         QueryVectorTests.cases.filter { $0["kind"].text == kind }
     }

@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Determinism
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Serf
 
 /// Replays the scripts of state.json: docs/serf-protocol.md §6 to §13.
-@Suite(.threadPool) struct StateVectorTests {
+@Suite(.scoped) struct StateVectorTests {
     struct Script: Decodable {
         let kind: String
         let name: String?

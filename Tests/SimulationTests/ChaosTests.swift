@@ -3,11 +3,11 @@
 import Determinism
 import Foundation
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Everything that can go wrong, at once: the checker looks on, and at the end all is well.
-@Suite(.threadPool) struct ChaosTests {
+@Suite(.scoped) struct ChaosTests {
     @Test(.whenAsked, arguments: Seeds.knownBad + Seeds.everyday + Seeds.fromCommit)
     func `whatever goes wrong, the rules hold and everyone sees the truth again`(seed: UInt64) {
         let result = ChaosScenario().run(seed: seed)

@@ -2,14 +2,14 @@
 
 import Determinism
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Simulation
 
 /// The checker reports violated rules.
-@Suite(.threadPool) struct CheckerTests {
+@Suite(.scoped) struct CheckerTests {
     private var settings: ClusterSettings {
         var settings = ClusterSettings(nodes: 4)
         settings.plan.add(.healAll, at: .origin)

@@ -3,12 +3,12 @@
 import Determinism
 import Membership
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// One fault at a time, so that the simulator itself is known to do what it says.
-@Suite(.threadPool) struct ClusterTests {
+@Suite(.scoped) struct ClusterTests {
     private func cluster(
         _ nodes: Int,
         _ steps: [(at: Int, Fault)] = [],
@@ -38,7 +38,10 @@ import Wire
     /// memberlist's own number of transmissions leaves a member out in one of 13 such clusters.
     ///
     /// Each case has 15 seeds: under a sanitizer, one case with all would count as hanging.
-    @Test(arguments: Array(stride(from: UInt64(1), through: runsEveryTest ? 300 : 15, by: 15)))
+    @Test(
+        .longerWhenAsked,
+        arguments: Array(stride(from: UInt64(1), through: TestRun.isFull ? 300 : 15, by: 15))
+    )
     func `in a small Serf cluster, no member waits for a push/pull to know a newcomer`(
         firstSeed: UInt64
     ) {

@@ -2,11 +2,11 @@
 
 import Determinism
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 
 /// How fast news spreads, as the papers count it, in clusters small enough for every build.
-@Suite(.threadPool) struct ConvergeTests {
+@Suite(.scoped) struct ConvergeTests {
     @Test(.whenAsked)
     func `news reaches 99 of 100 before the logistic curve does, and crashes are found`() {
         var scenario = ConvergeScenario()

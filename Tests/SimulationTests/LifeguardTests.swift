@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What Lifeguard is for: slow members do not make the others call healthy ones dead.
-@Suite(.threadPool) struct LifeguardTests {
+@Suite(.scoped) struct LifeguardTests {
     /// How long slow members are blocked, and run in between, in milliseconds.
     private static let windows = [(8_192, 64), (32_768, 256)]
 

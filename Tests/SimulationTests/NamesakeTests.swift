@@ -3,16 +3,16 @@
 import Determinism
 import Membership
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// A second node is started under the name of a healthy one, and stopped again.
-@Suite(.threadPool) struct NamesakeTests {
+@Suite(.scoped, .longerWhenAsked) struct NamesakeTests {
     private static let owner = 5
     private static let intruder = 16
     /// With the second one, an unprotected owner is away for half a minute.
-    private static let seeds: [UInt64] = runsEveryTest ? [1, 2, 3, 4, 5] : [2]
+    private static let seeds: [UInt64] = TestRun.isFull ? [1, 2, 3, 4, 5] : [2]
 
     /// For how long each of the other members has seen the owner as left.
     ///

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Pictures of what was measured.
-@Suite(.threadPool) struct PlotTests {
+@Suite(.scoped) struct PlotTests {
     private func plot(
         _ points: [PlotSeries.Point],
         horizontal: PlotAxis = PlotAxis("x"),

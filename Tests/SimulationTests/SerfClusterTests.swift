@@ -4,12 +4,12 @@ import Determinism
 import Membership
 import Serf
 import Simulation
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 /// Serf's messages in whole clusters: docs/serf-protocol.md §8 to §12.
-@Suite(.threadPool) struct SerfClusterTests {
+@Suite(.scoped) struct SerfClusterTests {
     private func settings(nodes: Int, loss: Double) -> ClusterSettings {
         var settings = ClusterSettings(nodes: nodes)
         settings.speaksSerf = true
@@ -21,8 +21,8 @@ import Wire
     }
 
     /// With 500 members if every test runs in full length.
-    @Test func `each event reaches each member once, whatever is lost`() throws {
-        var settings = settings(nodes: runsEveryTest ? 500 : 150, loss: 0.1)
+    @Test(.longerWhenAsked) func `each event reaches each member once, whatever is lost`() throws {
+        var settings = settings(nodes: TestRun.isFull ? 500 : 150, loss: 0.1)
         settings.followsViews = false
         settings.startsAcquainted = true
         // Gossip misses one member now and then; a push/pull brings what it has missed.

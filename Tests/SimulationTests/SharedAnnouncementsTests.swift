@@ -2,14 +2,14 @@
 
 import Determinism
 import Membership
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import Simulation
 
 /// The bits that save a look into a member table never say more than the table would.
-@Suite(.threadPool) struct SharedAnnouncementsTests {
+@Suite(.scoped) struct SharedAnnouncementsTests {
     private func announcement(_ node: Int, _ number: UInt32) -> Announcement {
         let alive = Alive(
             incarnation: Incarnation(rawValue: number),

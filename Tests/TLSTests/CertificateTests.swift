@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import TLS
 
 /// The files of TLS as people save them, and what is said of those that cannot be used.
-@Suite(.threadPool) struct CertificateTests {
+@Suite(.scoped) struct CertificateTests {
     private static let now = Int64(Date.now.timeIntervalSince1970)
     private static let authority: CertificateAuthority = {
         do {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// Comments cite sections of the protocols' pages, and whoever looks there finds them.
-@Suite(.threadPool) struct CitationTests {
+@Suite(.scoped) struct CitationTests {
     private struct Citation: Equatable {
         let page: String
         let section: String

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// What a page shows as code is code that is built.
-@Suite(.threadPool) struct GuideTests {
+@Suite(.scoped) struct GuideTests {
     @Test(arguments: [
         ("GettingStarted", "embedded-node/EmbeddedNode"),
         ("ConfirmedMessagesAndCalls", "calling-node/CallingNode"),

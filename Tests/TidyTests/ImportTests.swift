@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 /// A target is a promise; this is what each may know.
-@Suite(.threadPool) struct ImportTests {
+@Suite(.scoped) struct ImportTests {
     /// Beside these and the standard library, a target imports nothing.
     private static let allowed: [String: Set<String>] = [
         "Determinism": [],

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// A link leads somewhere, and every page can be found.
-@Suite(.threadPool) struct LinkTests {
+@Suite(.scoped) struct LinkTests {
     private struct Link {
         let from: String
         let line: Int

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// Whoever reads a log at night finds its words on a page.
-@Suite(.threadPool) struct LogTests {
+@Suite(.scoped) struct LogTests {
     private static let page = "docs/operations.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 

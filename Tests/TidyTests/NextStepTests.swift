@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// Errors say what to do, in the sentence itself.
 ///
 /// `docs/errors.md` has the next step for each code of the API, and pingctl adds it to the
 /// sentence; `ErrorPageTests` and pingctl's `NextStepTests` check that.
-@Suite(.threadPool) struct NextStepTests {
+@Suite(.scoped) struct NextStepTests {
     /// What a refused setting, option, field or parameter is reported with.
     private static let calls = [
         "SettingError(", "refuse(", ".configuration(", "ValidationError(", ".invalidRequest(",

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// What fits on a page can be read.
-@Suite(.threadPool) struct PageTests {
+@Suite(.scoped) struct PageTests {
     @Test func `a source file fits in 400 lines`() {
         for file in SourceTree.sources where file.lines.count > 400 {
             Issue.record("\(file.path) has \(file.lines.count): split it by topic")

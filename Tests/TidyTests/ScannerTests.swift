@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 /// The rules are only as good as the reader behind them.
-@Suite(.threadPool) struct ScannerTests {
+@Suite(.scoped) struct ScannerTests {
     @Test func `comments and literals are no code`() {
         let file = SourceFile(
             path: "x.swift",

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Every script explains itself, and takes nothing that it does not know.
-@Suite(.threadPool) struct ScriptTests {
+@Suite(.scoped) struct ScriptTests {
     /// What people run; files with an ending are parts of these.
     private static let scripts = SourceTree.scripts.filter { !$0.name.contains(".") }.map(\.path)
 
@@ -34,8 +33,8 @@ import Testing
         #expect(Self.scripts.contains("scripts/packaging/deb"))
     }
 
-    private func run(_ script: String, _ argument: String) throws -> BuiltProgram.Outcome {
-        try BuiltProgram(path: SourceTree.root.appendingPathComponent(script).path)
+    private func run(_ script: String, _ argument: String) throws -> TestProgram.Outcome {
+        try TestProgram(path: SourceTree.root.appendingPathComponent(script).path)
             .run([argument], environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 /// The project's own files, as they lie beside these tests.
 enum SourceTree {
-    static let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().appendingPathComponent("../..").standardized
+    static let root = Repository.root
 
     /// What of the top belongs to the project; the rest was built, fetched, or left by a user.
     private static let folders = [".ci", "Sources", "Tests", "docs", "scripts"]

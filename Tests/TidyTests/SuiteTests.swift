@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 /// Tests that hold up no other test.
-@Suite(.threadPool) struct SuiteTests {
-    @Test func `every suite runs on threads that it may block`() {
+@Suite(.scoped) struct SuiteTests {
+    @Test func `every suite has a scope, and threads that it may block`() {
         var suites = 0
         for file in SourceTree.tests where file.lines.contains(where: { $0.contains("@Test") }) {
             // Tests in an extension have the traits of the suite that it extends.
@@ -17,34 +16,46 @@ import Testing
             }
             for (index, line) in declarations where !line.hasPrefix("struct") {
                 let traits = file.lines[index...].prefix(4).joined()
-                #expect(traits.contains(".threadPool"), "\(file.path):\(index + 1)")
+                #expect(traits.contains(".scoped"), "\(file.path):\(index + 1)")
                 suites += 1
             }
             for (index, line) in declarations where line.hasPrefix("struct") {
                 let before = index > 0 ? file.lines[index - 1] : ""
                 #expect(
                     before.hasSuffix(")"),
-                    "\(file.path):\(index + 1) has no @Suite(.threadPool)"
+                    "\(file.path):\(index + 1) has no @Suite(.scoped)"
                 )
             }
         }
         #expect(suites > 100, "the rules do not see the suites")
     }
 
-    /// Any other way lends the sockets of all running tests to the new process.
-    @Test func `tests start programs only through ProgramStarter`() {
-        let starters = SourceTree.tests.filter { file in
-            file.code.contains { $0.contains(" Process(") || $0.contains("posix_spawn") }
+    /// The ways of `TestSupport` have deadlines, end with the test, and keep tests apart.
+    @Test(arguments: [
+        (["Process(", "posix_spawn"], "TestProgram"),
+        (["socket(AF_"], "TestSocket"),
+        (["Task.sleep", "Thread.sleep", "usleep(", "nanosleep(", "poll(nil"], "eventually"),
+        (["temporaryDirectory"], "Temporary"),
+        (["bindPort = 0"], "TestPort"),
+    ])
+    func `tests do such things only through TestSupport`(ways: [String], instead: String) {
+        for file in SourceTree.tests where file.target != "TestSupport" {
+            for way in file.words(among: ways) {
+                // Not at the end of a longer name, such as `NodeProcess(`.
+                let lines = file.code.filter { code in
+                    code.ranges(of: way).contains { code[..<$0.lowerBound].last?.isLetter != true }
+                }
+                #expect(lines == [], "\(file.path): use \(instead)")
+            }
         }
-        #expect(starters.map(\.path) == ["Tests/TestThreads/ProgramStarter.swift"])
     }
 
-    @Test(.whenAsked) func `a program gets no descriptor of another test`() throws {
+    @Test func `a program gets no descriptor of another test`() throws {
         // Not closed on exec, so the program would keep what it got.
-        let other = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let other = dup(STDERR_FILENO)
         try #require(other >= 0)
         defer { close(other) }
-        let listed = try BuiltProgram(path: "/bin/sh").run(["-c", "ls /proc/$$/fd; :"])
+        let listed = try TestProgram(path: "/bin/sh").run(["-c", "ls /proc/$$/fd; :"])
         #expect(listed == .init(status: 0, output: "0\n1\n2\n", errors: ""))
     }
 }

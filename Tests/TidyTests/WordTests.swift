@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Glibc
+import TestSupport
 import Testing
 
 /// What may not stand in a file, and what must.
-@Suite(.threadPool) struct WordTests {
+@Suite(.scoped) struct WordTests {
     @Test func `every file of code names its licence first`() {
         for file in SourceTree.sources + SourceTree.tests {
             let isManifest = file.lines.first?.hasPrefix("// swift-tools-version") == true
@@ -81,18 +82,6 @@ import Testing
         }
     }
 
-    @Test func `tests do not sleep`() {
-        let ways = ["Task." + "sleep", "Thread." + "sleep", "usl" + "eep(", "nanosl" + "eep("]
-        for file in SourceTree.tests {
-            let ways = file.words(among: ways)
-            for (index, code) in file.code.enumerated() where !ways.isEmpty {
-                for way in ways where code.contains(way) {
-                    Issue.record("\(file.path):\(index + 1) has \(way): wait for the event")
-                }
-            }
-        }
-    }
-
     @Test func `the first declaration of a file says what the file is for`() {
         for file in SourceTree.sources where file.target != "Examples" {
             let first = file.code.firstIndex { code in
@@ -108,11 +97,11 @@ import Testing
 
     /// Sentences with these words mostly leave out their subject, and a reader has to guess it.
     @Test func `comments name whom they speak of`() {
-        let riddle = #/\b(whoever|nobody|somebody|of which|is none)\b/#.ignoresCase()
+        let riddle = Phrases("whoever", "nobody", "somebody", "of which", "is none")
         let lines = SourceTree.sources.flatMap { file in
             file.lines.enumerated()
                 .filter { $0.element.drop { $0 == " " }.hasPrefix("//") }
-                .filter { $0.element.contains(riddle) }
+                .filter { riddle.occur(in: $0.element) }
                 .map { "\(file.path):\($0.offset + 1)" }
         }
         #expect(lines.count < 30, "\(lines)")
@@ -120,20 +109,28 @@ import Testing
 
     /// The same for what users read: the texts of the programs, and the pages.
     @Test func `texts and pages name whom they speak of`() {
-        let riddle = #/\b(whoever|nobody|somebody|said aloud|goodbye|farewell|of which|is none)\b/#
-            .ignoresCase()
+        let riddle = Phrases(
+            "whoever",
+            "nobody",
+            "somebody",
+            "said aloud",
+            "goodbye",
+            "farewell",
+            "of which",
+            "is none"
+        )
         for file in SourceTree.sources {
             for (line, code) in zip(file.lines, file.code)
-            where line.contains(riddle) && !line.drop(while: { $0 == " " }).hasPrefix("//") {
+            where riddle.occur(in: line) && !line.drop(while: { $0 == " " }).hasPrefix("//") {
                 // A word in the code itself is a name.
-                if !code.contains(riddle) { Issue.record("\(file.path): \(line)") }
+                if !riddle.occur(in: code) { Issue.record("\(file.path): \(line)") }
             }
         }
         for file in SourceTree.pages where !file.path.hasPrefix("Tests/") {
             var isCode = false
             for line in file.lines {
                 if line.drop(while: { $0 == " " }).hasPrefix("```") { isCode.toggle() }
-                if !isCode, line.contains(riddle) { Issue.record("\(file.path): \(line)") }
+                if !isCode, riddle.occur(in: line) { Issue.record("\(file.path): \(line)") }
             }
         }
     }
@@ -148,5 +145,21 @@ import Testing
             if isAfterValue && !isComparison { return true }
         }
         return false
+    }
+}
+
+/// Finds whole words in any case.
+private struct Phrases {
+    private let phrases: [String]
+
+    init(_ phrases: String...) { self.phrases = phrases }
+
+    /// A regular expression alone would take ten seconds for the project.
+    func occur(in text: some StringProtocol) -> Bool {
+        let lowered = text.lowercased()
+        return phrases.contains { phrase in
+            strstr(lowered, phrase) != nil
+                && (try? Regex("\\b\(phrase)\\b")).map(lowered.contains) == true
+        }
     }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import WireSecurity
 
 /// One context of OpenSSL serves every message under its key.
-@Suite(.threadPool) struct AESGCMTests {
+@Suite(.scoped) struct AESGCMTests {
     private static let key = [UInt8](repeating: 7, count: 32)
     private static let label = [UInt8]("blue".utf8)
 

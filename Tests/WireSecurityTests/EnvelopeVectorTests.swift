@@ -2,14 +2,14 @@
 
 import CapturedVectors
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import WireSecurity
 
 /// Replays crypto.json and the lengths of algorithms.json: protocol §5.2.
-@Suite(.threadPool) struct EnvelopeVectorTests {
+@Suite(.scoped) struct EnvelopeVectorTests {
     struct Envelope: Decodable {
         let op: String
         let description: String?

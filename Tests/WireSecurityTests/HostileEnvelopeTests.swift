@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 @testable import WireSecurity
 
 /// Malformed and manipulated envelopes (protocol §5.2, §6.1, §23).
-@Suite(.threadPool) struct HostileEnvelopeTests {
+@Suite(.scoped) struct HostileEnvelopeTests {
     private static let key = Hex("000102030405060708090a0b0c0d0e0f")
     private let label = [UInt8]("blue".utf8)
     private let message: [UInt8] = [8, 0x68, 0x69]

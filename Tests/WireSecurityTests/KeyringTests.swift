@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import WireSecurity
 
 /// The order of keys, and the rules for changing them (protocol §19).
-@Suite(.threadPool) struct KeyringTests {
+@Suite(.scoped) struct KeyringTests {
     private static func key(_ byte: UInt8, bytes: Int = 16) -> [UInt8] {
         [UInt8](repeating: byte, count: bytes)
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import WireSecurity
 
 /// The combinations of nodes in a cluster that turns encryption on (protocol §5.2, §6.1, §22.4).
-@Suite(.threadPool) struct MigrationTests {
+@Suite(.scoped) struct MigrationTests {
     private static let key = Hex("000102030405060708090a0b0c0d0e0f")
 
     /// The key and the setting of the sender and the receiver, and whether the packet is accepted.

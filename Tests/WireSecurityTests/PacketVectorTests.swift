@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 import Wire
 
 @testable import WireSecurity
 
 /// Replays the encrypted cases of packets.json, ingest.json and udp_captures.json: protocol §5.
-@Suite(.threadPool) struct PacketVectorTests {
+@Suite(.scoped) struct PacketVectorTests {
     struct Ingest: Decodable {
         let description: String
         let keyHex: Hex

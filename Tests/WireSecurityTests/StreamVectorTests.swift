@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 @testable import WireSecurity
 
 /// Replays the encrypted cases of streams.json: protocol §6.
-@Suite(.threadPool) struct StreamVectorTests {
+@Suite(.scoped) struct StreamVectorTests {
     static let vectors = CapturedStream.cases(withKey: true)
 
     @Test func `a sealed frame is what it was before`() throws {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 @testable import WireSecurity
 
 /// Replays the encrypted conversations of transcripts.json (protocol §6).
-@Suite(.threadPool) struct TranscriptTests {
+@Suite(.scoped) struct TranscriptTests {
     struct Transcript: Decodable {
         let versions: [String]
         let description: String

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Replays compound.json and labels.json: one framing layer each (protocol §5.1, §5.5).
-@Suite(.threadPool) struct FramingVectorTests {
+@Suite(.scoped) struct FramingVectorTests {
     struct Parts: Decodable {
         let versions: [String]
         let op: String

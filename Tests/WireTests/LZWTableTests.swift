@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// What no encoder that we know writes, and every decoder must read: protocol §5.4.
-@Suite(.threadPool) struct LZWTableTests {
+@Suite(.scoped) struct LZWTableTests {
     /// Packs codes as a peer would that clears only when it is told to.
     private struct CodeWriter {
         private(set) var bytes: [UInt8] = []
@@ -44,7 +45,7 @@ import Testing
     /// A full table: codes 258 to 4095 stand for the pairs of neighbours in `literals`.
     private func fullTable() -> (writer: CodeWriter, literals: [UInt8]) {
         var writer = CodeWriter()
-        var random = SeededGenerator(seed: 3)
+        var random = SplitMix64(seed: 3)
         let count = Int(LZWCode.last - LZWCode.firstFree) + 2
         let literals = (0..<count).map { _ in UInt8(random.next() >> 56) }
         for literal in literals { writer.write(UInt32(literal)) }

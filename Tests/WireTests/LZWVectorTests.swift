@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Replays lzw.json: protocol §5.4.
-@Suite(.threadPool) struct LZWVectorTests {
+@Suite(.scoped) struct LZWVectorTests {
     struct Vector: Decodable {
         let description: String
         let lzwHex: Hex

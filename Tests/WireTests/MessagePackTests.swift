@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// What the vectors leave open: protocol §3 and our own refusals.
-@Suite(.threadPool) struct MessagePackTests {
+@Suite(.scoped) struct MessagePackTests {
     private func suspect(_ fields: [UInt8]) throws(DecodeError) -> Message {
         try Message.decode([MessageType.suspect.rawValue] + fields)
     }
@@ -132,7 +132,7 @@ import Testing
 }
 
 /// Names are compared byte by byte (protocol §3).
-@Suite(.threadPool) struct MemberNameTests {
+@Suite(.scoped) struct MemberNameTests {
     @Test func `names of any length differ as soon as one byte does`() {
         for count in 0...40 {
             let letters = [UInt8](repeating: UInt8(ascii: "n"), count: count)
@@ -155,7 +155,7 @@ import Testing
 }
 
 /// What is counted of a packet that is about to be sent.
-@Suite(.threadPool) struct CompoundTypeTests {
+@Suite(.scoped) struct CompoundTypeTests {
     private static func types(_ payload: [UInt8]) -> [MessageType] {
         var types: [MessageType] = []
         Compound.forEachType(in: payload) { types.append($0) }

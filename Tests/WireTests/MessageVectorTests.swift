@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Replays messages.json and decode.json: protocol §3 and §4.
-@Suite(.threadPool) struct MessageVectorTests {
+@Suite(.scoped) struct MessageVectorTests {
     struct Encoding: Decodable {
         let versions: [String]
         let message: String

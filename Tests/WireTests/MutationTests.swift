@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Nothing that arrives can trap, or cost more than its bounds.
-@Suite(.threadPool) struct MutationTests {
+@Suite(.scoped) struct MutationTests {
     private static func seeds() -> [[UInt8]] {
-        var random = SeededGenerator(seed: 99)
+        var random = SplitMix64(seed: 99)
         var seeds = PacketVectorTests.packets.map(\.messageHex.bytes)
         seeds += PacketVectorTests.packets.map(\.packetHex.bytes)
         seeds += PacketVectorTests.ingests.map(\.packetHex.bytes)
@@ -29,7 +30,7 @@ import Testing
     private static let packets = seeds()
 
     @Test(arguments: 1...10) func `no packet traps or grows beyond its bounds`(seed: UInt64) {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         let decoder = PacketDecoder()
         var taken = 0
         var dropped = 0
@@ -47,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: 1...10) func `no stream traps, and pieces change nothing`(seed: UInt64) {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         let vectors = StreamVectorTests.vectors
         var frames = 0
         var errors = 0
@@ -67,7 +68,7 @@ import Testing
     }
 
     @Test(arguments: 1...4) func `no folded bytes trap or unfold beyond their limit`(seed: UInt64) {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         let originals = LZWVectorTests.vectors.map(\.lzwHex.bytes).filter { $0.count < 4_000 }
         var unfolded = 0
         for _ in 0..<1_500 {
@@ -81,7 +82,7 @@ import Testing
     }
 
     @Test func `no random bytes are mistaken for anything that traps`() {
-        var random = SeededGenerator(seed: 5)
+        var random = SplitMix64(seed: 5)
         var results = 0
         for _ in 0..<20_000 {
             let bytes = random.bytes(atMost: 60)

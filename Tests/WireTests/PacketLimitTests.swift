@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Every bound of a packet, just kept and just passed; and every reason to drop one.
-@Suite(.threadPool) struct PacketLimitTests {
+@Suite(.scoped) struct PacketLimitTests {
     private let user = Message.user([1, 2, 3])
 
     private func decode(_ packet: [UInt8]) -> DecodedPacket { PacketDecoder().decode(packet) }
@@ -42,7 +43,7 @@ import Testing
 
     /// Bytes that fold to about a seventh, from a seed.
     private func text(_ count: Int) -> [UInt8] {
-        var generator = SeededGenerator(seed: 1)
+        var generator = SplitMix64(seed: 1)
         return (0..<count).map { _ in UInt8.random(in: 0...1, using: &generator) }
     }
 

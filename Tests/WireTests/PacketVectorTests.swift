@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
@@ -9,7 +9,7 @@ import Testing
 /// Replays packets.json, ingest.json, piggyback.json and udp_captures.json: protocol §5.
 ///
 /// The cases with a key need a cipher and are not for this target.
-@Suite(.threadPool) struct PacketVectorTests {
+@Suite(.scoped) struct PacketVectorTests {
     struct Ingest: Decodable {
         struct Sent: Decodable {
             let packetHex: Hex

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// What is written is read back, whatever it is and however it arrives.
-@Suite(.threadPool) struct RoundTripTests {
+@Suite(.scoped) struct RoundTripTests {
     @Test(arguments: 1...8) func `any messages survive a packet`(seed: UInt64) {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<300 {
             let label = [UInt8]("cluster".utf8.prefix(random.below(8)))
             let messages = (0...random.below(12)).map { _ in random.message() }
@@ -22,7 +23,7 @@ import Testing
     }
 
     @Test(arguments: 1...8) func `any frame survives a stream in pieces`(seed: UInt64) throws {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<60 {
             let label = [UInt8]("cluster".utf8.prefix(random.below(8)))
             let frame = random.frame()
@@ -42,7 +43,7 @@ import Testing
 
     @Test(arguments: [0, 1, 200, 239, 260, 4_000])
     func `an application's message is folded only where that gains something`(count: Int) throws {
-        var random = SeededGenerator(seed: 7)
+        var random = SplitMix64(seed: 7)
         let payloads = [
             [UInt8](repeating: 0x78, count: count),
             (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next() >> 32) },
@@ -62,7 +63,7 @@ import Testing
     }
 
     @Test(arguments: 1...4) func `any bytes survive being folded`(seed: UInt64) throws {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         for count in [0, 1, 2, 254, 255, 256, 767, 768, 1_791, 1_792, 3_837, 3_838, 3_839, 9_000] {
             let alphabet = UInt64([1, 2, 7, 256][random.below(4)])
             let bytes = (0..<count).map { _ in UInt8((random.next() >> 32) % alphabet) }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import Wire
 
 /// Every bound of a stream, just kept and just passed, and who is told about it.
-@Suite(.threadPool) struct StreamLimitTests {
+@Suite(.scoped) struct StreamLimitTests {
     private func outcome(
         _ bytes: [UInt8],
         side: StreamDecoder.Side = .acceptor,
@@ -231,7 +232,7 @@ import Testing
     }
 
     @Test func `a huge exchange in small pieces is read in one pass`() throws {
-        var random = SeededGenerator(seed: 11)
+        var random = SplitMix64(seed: 11)
         let nodes = (0..<3_000).map { _ in random.nodeState() }
         let frame = StreamFrame.pushPull(PushPull(join: false, nodes: nodes, userState: [9]))
         for compression in [false, true] {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
@@ -9,7 +9,7 @@ import Testing
 /// Replays streams.json: protocol §6.
 ///
 /// The cases with a key need a cipher and are not for this target.
-@Suite(.threadPool) struct StreamVectorTests {
+@Suite(.scoped) struct StreamVectorTests {
     static let vectors = CapturedStream.cases(withKey: false)
 
     @Test func `a frame that is here as a whole is read at once`() throws {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CapturedVectors
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Wire
@@ -9,7 +9,7 @@ import Testing
 /// Replays transcripts.json: whole conversations between two real nodes (protocol §6).
 ///
 /// The cases with a key need a cipher and are not for this target.
-@Suite(.threadPool) struct TranscriptTests {
+@Suite(.scoped) struct TranscriptTests {
     struct Transcript: Decodable {
         let versions: [String]
         let description: String

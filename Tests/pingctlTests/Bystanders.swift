@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
+import TestSupport
 import Testing
 
 /// What may stand between pingctl and a node, in Python: the end of TLS, and a proxy.
@@ -13,7 +13,7 @@ struct Bystander {
     let program: RunningProgram
 
     /// Speaks TLS with `certificate`, a file with its key beside it (`.key`).
-    static func tls(certificate: String, before node: LocalNode) throws -> Bystander {
+    static func tls(certificate: String, before node: NodeProcess) throws -> Bystander {
         try Bystander(["tls", node.url, certificate])
     }
 
@@ -23,7 +23,7 @@ struct Bystander {
     }
 
     private init(_ arguments: [String]) throws {
-        program = try BuiltProgram(path: "/usr/bin/python3")
+        program = try TestProgram(path: "/usr/bin/python3")
             .start(["-u", "-c", Self.source] + arguments)
         let words = try #require(program.output.wait(for: "listening\n"))
         port = try #require(Int(words.prefix { $0 != " " }))
@@ -95,18 +95,14 @@ struct Bystander {
         """
 }
 
-/// A folder of one test, which `deinit` removes.
-final class TemporaryFolder {
+/// A folder of one test.
+struct TemporaryFolder {
     let path: String
 
     init() throws {
-        let url = FileManager.default.temporaryDirectory
-            .appendingPathComponent("pingctl-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
+        let url = try Temporary.folder()
         path = url.path
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
 
     /// A file in it.
     func write(_ text: String, to name: String) throws -> String {
@@ -118,7 +114,7 @@ final class TemporaryFolder {
     /// A certificate that is its own authority, with its key beside it (`.key`).
     func certificate(for name: String) throws -> String {
         let file = path + "/\(UUID().uuidString).pem"
-        let made = try BuiltProgram(path: "/usr/bin/openssl").run([
+        let made = try TestProgram(path: "/usr/bin/openssl").run([
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
             "-keyout", file + ".key", "-out", file, "-days", "2", "-subj", "/CN=test",
             "-addext", "subjectAltName=\(name)",

@@ -1,31 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl rpc`, both sides of a call.
-@Suite(.threadPool, .whenAsked) struct CallTests {
+@Suite(.scoped, .whenAsked) struct CallTests {
     private let environment = ["PATH": "/usr/bin:/bin"]
 
     /// Starts `rpc serve` at the second node, which knows the methods before the first call.
     private func taker(
         _ methods: String,
         _ arguments: [String],
-        _ nodes: [LocalNode]
+        _ nodes: [NodeProcess]
     ) throws -> RunningProgram {
         for method in methods.split(separator: ",").map(String.init) {
             try announce(method, at: nodes[1])
         }
-        return try BuiltProgram("pingctl").start(
+        return try TestProgram("pingctl").start(
             ["rpc", "serve", methods, "--url", nodes[1].url] + arguments,
             environment: environment
         )
     }
 
     /// Asks for calls of a method, so that the node counts as serving it for a while.
-    private func announce(_ method: String, at node: LocalNode) throws {
+    private func announce(_ method: String, at node: NodeProcess) throws {
         let none = try node.ask(["rpc", "next", method, "--wait", "1ms"])
         #expect(
             none == .init(status: 1, output: "", errors: "pingctl: no call came within 1ms\n")
@@ -45,7 +44,7 @@ import Testing
         """
 
     @Test func `a command answers calls, and its failures are told to the caller`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let taker = try taker(
             "upper,who,fail,mute,dies,deaf,big",
             ["-o", "ndjson", "--", "sh", "-c", Self.script],
@@ -57,7 +56,7 @@ import Testing
             nodes
         )
         func call(_ method: String, _ more: [String] = [], input: String = "") throws
-            -> BuiltProgram.Outcome
+            -> TestProgram.Outcome
         {
             try nodes[0].ask(["rpc", "node2", method] + more, input: input)
         }
@@ -95,18 +94,15 @@ import Testing
     }
 
     @Test func `calls that were taken are answered before the end`() throws {
-        let nodes = try LocalNode.cluster(2)
-        let folder = FileManager.default.temporaryDirectory
-            .appendingPathComponent("pingctl-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
+        let nodes = try NodeProcess.cluster(2)
+        let folder = try Temporary.folder()
         // Each command says that it has begun, and waits at a pipe of its own.
         let gates = ["1", "2"].map { folder.path + "/gate" + $0 }
         for gate in gates { #expect(mkfifo(gate, 0o600) == 0) }
         let script = "gate=$(cat); echo begun >&2; cat \"$gate\""
         let taker = try taker("wait", ["--", "sh", "-c", script], nodes)
         let callers = try gates.map { gate in
-            try BuiltProgram("pingctl").start([
+            try TestProgram("pingctl").start([
                 "rpc", "node2", "wait", "--text", gate, "--timeout", "60s", "--url", nodes[0].url,
             ])
         }
@@ -125,12 +121,12 @@ import Testing
     }
 
     @Test func `a call can be taken and answered by hand, once`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         struct Call: Decodable {
             let id, method, from, text: String
         }
         try announce("add", at: nodes[1])
-        let caller = try BuiltProgram("pingctl")
+        let caller = try TestProgram("pingctl")
             .start(["rpc", "node2", "add", "--text", "1 2", "--url", nodes[0].url])
         let taken = try nodes[1].ask(["rpc", "next", "add", "-o", "json"])
         #expect(taken.status == 0, "\(taken.errors)")
@@ -167,7 +163,7 @@ import Testing
         arguments: [String],
         sentence: String
     ) throws {
-        let outcome = try BuiltProgram("pingctl").run(
+        let outcome = try TestProgram("pingctl").run(
             ["--url", "http://127.81.70.1:1", "rpc"] + arguments,
             environment: environment
         )

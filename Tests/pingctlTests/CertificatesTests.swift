@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl tls init`, and a node that admits only clients with a certificate.
-@Suite(.threadPool) struct CertificatesTests {
-    private func run(_ arguments: [String]) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(arguments, environment: ["HOME": "/nonexistent"])
+@Suite(.scoped) struct CertificatesTests {
+    private func run(_ arguments: [String]) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(arguments, environment: ["HOME": "/nonexistent"])
     }
 
     private func mode(_ path: String) throws -> Int {
@@ -28,7 +27,7 @@ import Testing
         #expect(try mode(files + "/ca.key") == 0o600)
         #expect(try mode(files + "/ca.pem") == 0o644)
 
-        let node = try BuiltProgram("pingd").start([
+        let node = try TestProgram("pingd").start([
             "--name", "web1", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
             "--http-tls-cert", files + "/web1.pem", "--http-tls-client-ca", files + "/ca.pem",
         ])

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl keys` for all members, against a server that says what the test wants.
-@Suite(.threadPool) struct ClusterKeysTests {
+@Suite(.scoped) struct ClusterKeysTests {
     private func run(
         _ arguments: [String],
         _ server: CannedServer,
         input: String = ""
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(arguments + ["--url", server.url], input: input)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(arguments + ["--url", server.url], input: input)
     }
 
     /// An answer in which web1 has these keys, the first its primary, and the others are as given.
@@ -36,7 +35,7 @@ import Testing
     @Test func `the keys of all members are a table, and who has none to tell is a remark`() throws
     {
         let body = Self.answer(keys: ["aa", "bb", "cc"], others: Self.stock, complete: false)
-        let server = CannedServer(.json(body))
+        let server = try CannedServer(.json(body))
         let outcome = try run(["keys", "--all"], server)
         #expect(
             outcome.output == """
@@ -57,7 +56,7 @@ import Testing
         (["install", "-", "--all"], "POST /keys?scope=cluster&timeout=10s "),
     ])
     func `a change for all members says who has made it`(words: [String], start: String) throws {
-        let server = CannedServer(.json(Self.answer(id: "aa", dead: #""web9""#)))
+        let server = try CannedServer(.json(Self.answer(id: "aa", dead: #""web9""#)))
         let outcome = try run(["keys"] + words, server, input: "AAECAwQFBgcICQoLDA0ODw==\n")
         #expect(outcome.output == "MEMBER  STATUS  REMARK\nweb1    done    -\n")
         #expect(outcome.status == 0)
@@ -66,7 +65,7 @@ import Testing
     }
 
     @Test func `a rotation installs, uses and removes, and shows each step`() throws {
-        let server = CannedServer { count, request in
+        let server = try CannedServer { count, request in
             switch count {
             case 0: .json(Self.answer(keys: ["old1", "old2"]))
             case 1, 2: .json(Self.answer(id: "new1"))
@@ -89,7 +88,7 @@ import Testing
     }
 
     @Test func `a rotation stops at the step that a member cannot follow`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             .json(
                 count == 0
                     ? Self.answer(keys: ["old1"])
@@ -104,7 +103,7 @@ import Testing
 
     @Test func `a rotation does not begin beside a member that tells no keys`() throws {
         let body = Self.answer(keys: ["old1"], others: Self.stock, complete: false)
-        let server = CannedServer(.json(body))
+        let server = try CannedServer(.json(body))
         let outcome = try run(["keys", "rotate"], server)
         #expect(outcome.status == 1)
         #expect(outcome.errors.contains("nothing was changed"))
@@ -112,7 +111,7 @@ import Testing
     }
 
     @Test func `an older node is told apart from a mistake`() throws {
-        let server = CannedServer(
+        let server = try CannedServer(
             .problem(400, "invalid-request", detail: "x", more: #","field":"scope""#)
         )
         let outcome = try run(["keys", "--all"], server)
@@ -122,18 +121,18 @@ import Testing
 }
 
 /// `pingctl rtt` for two members.
-@Suite(.threadPool) struct RoundTripTests {
+@Suite(.scoped) struct RoundTripTests {
     private static let members = Samples.members(
         ["node1", "node2", "node3"].map { Samples.member($0) }
     )
 
     private func run(_ arguments: [String], _ trip: CannedServer.Answer) throws
-        -> (BuiltProgram.Outcome, [String])
+        -> (TestProgram.Outcome, [String])
     {
-        let server = CannedServer { _, request in
+        let server = try CannedServer { _, request in
             request.hasPrefix("GET /members ") ? .json(Self.members) : trip
         }
-        let outcome = try BuiltProgram("pingctl").run(["rtt"] + arguments + ["--url", server.url])
+        let outcome = try TestProgram("pingctl").run(["rtt"] + arguments + ["--url", server.url])
         return (outcome, server.requests)
     }
 

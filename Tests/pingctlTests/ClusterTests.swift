@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl` and built nodes, the whole way.
-@Suite(.threadPool, .whenAsked) struct ClusterTests {
+@Suite(.scoped, .whenAsked) struct ClusterTests {
     @Test func `pings come back from each member, and Ctrl-C sums them up`() throws {
-        let nodes = try LocalNode.cluster(3)
+        let nodes = try NodeProcess.cluster(3)
         let counted = try nodes[0].ask(["ping", "--count", "3", "--interval", "20ms"])
         #expect(counted.status == 0, "\(counted.output) \(counted.errors)")
         let lines = counted.output.split(separator: "\n", omittingEmptySubsequences: false)
@@ -21,7 +20,7 @@ import Testing
             }
         }
         #expect(counted.output.contains("\n6 pings, 6 pongs, 0% loss, in "))
-        let running = try BuiltProgram("pingctl")
+        let running = try TestProgram("pingctl")
             .start(["ping", "node3", "--interval", "20ms", "--url", nodes[0].url])
         _ = try #require(running.output.wait(for: "pong from node3: seq=2 "))
         running.send(signal: SIGINT)
@@ -32,36 +31,35 @@ import Testing
     }
 
     @Test func `a script can wait for members`() throws {
-        let nodes = try LocalNode.cluster(2)
-        let silence = BuiltProgram.Outcome(status: 0, output: "", errors: "")
+        let nodes = try NodeProcess.cluster(2)
+        let silence = TestProgram.Outcome(status: 0, output: "", errors: "")
         #expect(try nodes[0].ask(["wait", "--members", "2", "--member", "node2"]) == silence)
         let few = try nodes[0].ask(["wait", "--members", "3", "--timeout", "50ms"])
         #expect(few.errors == "pingctl: 2 of 3 members are alive after 50ms; see pingctl status\n")
         let away = try nodes[0].ask(["wait", "--member", "node3", "--timeout", "50ms"])
         #expect(away.errors == "pingctl: not alive: node3 after 50ms; see pingctl status\n")
         #expect(few.status == 1 && away.status == 1)
-        let waiting = try BuiltProgram("pingctl")
+        let waiting = try TestProgram("pingctl")
             .start(["wait", "--member", "node3", "--timeout", "60s", "--url", nodes[0].url])
-        let third = try LocalNode("node3", ["--join", nodes[0].address])
+        let third = try NodeProcess("node3", ["--join", nodes[0].address])
         #expect(try waiting.waitForExit() == 0)
         #expect(try third.ask(["wait"]).status == 64)
     }
 
     @Test func `pings go on when the node has been started anew`() throws {
-        let socket = "/tmp/pingctl-\(UUID().uuidString.prefix(8)).sock"
-        defer { try? FileManager.default.removeItem(atPath: socket) }
-        let other = try LocalNode("node2")
-        let pingd = try BuiltProgram("pingd")
+        let socket = Temporary.path()
+        let other = try NodeProcess("node2")
+        let pingd = try TestProgram("pingd")
         let arguments = [
             "--name", "node1", "--bind", "127.0.0.1:0", "--http", "unix:" + socket, "--join",
             other.address,
         ]
         let first = try pingd.start(arguments)
         let there = "\"alive\":2"
-        let watch = try BuiltProgram("pingctl")
+        let watch = try TestProgram("pingctl")
             .start(["members", "--watch", "-o", "json", "--url", other.url])
         _ = try #require(watch.output.wait(for: there))
-        let pings = try BuiltProgram("pingctl")
+        let pings = try TestProgram("pingctl")
             .start(["ping", "--interval", "50ms", "--url", "unix:" + socket])
         _ = try #require(pings.output.wait(for: "pong from node2: seq=2 "))
         first.send(signal: SIGTERM)
@@ -78,7 +76,7 @@ import Testing
     }
 
     @Test func `who does not answer is told of, and is exit code 2 or 1`() throws {
-        let nodes = try LocalNode.cluster(3, last: ["--no-pong"])
+        let nodes = try NodeProcess.cluster(3, last: ["--no-pong"])
         let arguments = ["ping", "--count", "1", "--wait", "1s", "-o", "ndjson"]
         let both = try nodes[0].ask(arguments)
         #expect(both.status == 2)
@@ -94,7 +92,7 @@ import Testing
     }
 
     @Test func `nobody is pinged who is not there`() throws {
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         let alone = try node.ask(["ping"])
         #expect(
             alone
@@ -113,10 +111,10 @@ import Testing
     }
 
     @Test func `what one sends another shows, as messages and as events`() throws {
-        let nodes = try LocalNode.cluster(2)
-        let watched = try BuiltProgram("pingctl")
+        let nodes = try NodeProcess.cluster(2)
+        let watched = try TestProgram("pingctl")
             .start(["events", "--after", "0", "--url", nodes[1].url])
-        let followed = try BuiltProgram("pingctl")
+        let followed = try TestProgram("pingctl")
             .start(["messages", "--follow", "--limit", "2", "--url", nodes[1].url])
         _ = try #require(watched.output.wait(for: "member-join"))
         #expect(try nodes[0].ask(["send", "--text", "by lane"]).status == 0)
@@ -141,7 +139,7 @@ import Testing
     }
 
     @Test func `tags are told to the cluster, and there is word of the room`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         #expect(try nodes[0].ask(["meta", "set", "zone=1a", "role=web"]).status == 0)
         let changed = try nodes[0].ask(["meta", "unset", "role"])
         #expect(changed.status == 0)
@@ -155,7 +153,7 @@ import Testing
     }
 
     @Test func `nodes are joined, name one owner, and leave`() throws {
-        let (first, second) = (try LocalNode("node1"), try LocalNode("node2"))
+        let (first, second) = (try NodeProcess("node1"), try NodeProcess("node2"))
         let partly = try first.ask(["join", second.address, "127.0.0.1:9"])
         #expect(partly.status == 2, "\(partly.output) \(partly.errors)")
         let none = try first.ask(["join", "127.0.0.1:9"])
@@ -173,12 +171,11 @@ import Testing
     }
 
     @Test func `a key is made, installed, used, and the old one removed`() throws {
-        let file = FileManager.default.temporaryDirectory.path + "/pingctl-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: file) }
-        let first = try BuiltProgram("pingctl").run(["keys", "generate"]).output
-        let second = try BuiltProgram("pingctl").run(["keys", "generate", "--bits", "128"]).output
-        let node = try LocalNode("node1", ["--keyring", file, "--key", String(first.dropLast())])
-        func ids(_ outcome: BuiltProgram.Outcome) throws -> [String] {
+        let file = Temporary.path()
+        let first = try TestProgram("pingctl").run(["keys", "generate"]).output
+        let second = try TestProgram("pingctl").run(["keys", "generate", "--bits", "128"]).output
+        let node = try NodeProcess("node1", ["--keyring", file, "--key", String(first.dropLast())])
+        func ids(_ outcome: TestProgram.Outcome) throws -> [String] {
             #expect(outcome.status == 0, "\(outcome.errors)")
             #expect(outcome.errors == "")
             return outcome.output.split(separator: "\n").dropFirst().map { String($0.prefix(16)) }
@@ -191,7 +188,7 @@ import Testing
         #expect(primary.status == 1)
         #expect(try ids(node.ask(["keys", "remove", both[0]])) == [both[1]])
         #expect(try node.ask(["keys", "use", "0000000000000000"]).status == 1)
-        let open = try LocalNode("node2")
+        let open = try NodeProcess("node2")
         let refused = try open.ask(["keys"])
         #expect(refused.status == 1)
         #expect(refused.errors.contains("does not encrypt"))
@@ -200,13 +197,12 @@ import Testing
     @Test func `a stream goes on when the node has been started anew, and says what is lost`()
         throws
     {
-        let socket = "/tmp/pingctl-\(UUID().uuidString.prefix(8)).sock"
-        defer { try? FileManager.default.removeItem(atPath: socket) }
-        let pingd = try BuiltProgram("pingd")
+        let socket = Temporary.path()
+        let pingd = try TestProgram("pingd")
         let arguments = ["--name", "node1", "--bind", "127.0.0.1:0", "--http", "unix:" + socket]
         let first = try pingd.start(arguments)
         _ = try #require(first.errors.wait(for: "HTTP API is listening"))
-        let watched = try BuiltProgram("pingctl")
+        let watched = try TestProgram("pingctl")
             .start(["events", "--after", "0", "-o", "ndjson", "--url", "unix:" + socket])
         _ = try #require(watched.output.wait(for: "\"name\":\"node1\""))
         first.send(signal: SIGTERM)
@@ -222,12 +218,11 @@ import Testing
     }
 
     @Test func `a token that may not is told so, and one that is wrong too`() throws {
-        let file = FileManager.default.temporaryDirectory.path + "/pingctl-\(UUID().uuidString)"
+        let file = Temporary.path()
         try "reader-token read\n".write(toFile: file, atomically: true, encoding: .utf8)
         _ = chmod(file, 0o600)
-        defer { try? FileManager.default.removeItem(atPath: file) }
-        let node = try LocalNode("node1", ["--http-token-file", file])
-        let pingctl = try BuiltProgram("pingctl")
+        let node = try NodeProcess("node1", ["--http-token-file", file])
+        let pingctl = try TestProgram("pingctl")
         func status(_ words: [String], _ token: String) throws -> Int32 {
             try pingctl.run(words + ["--url", node.url], environment: ["PINGCTL_TOKEN": token])
                 .status
@@ -245,7 +240,7 @@ import Testing
 
 extension ClusterTests {
     @Test func `a call prints the reply, and says why there is none`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let echo = try nodes[0].ask(["rpc", "node2", "echo", "--text", "hello"])
         #expect(echo == .init(status: 0, output: "hello", errors: ""))
         let piped = try nodes[0].ask(["rpc", "node2", "echo", "--file", "-"], input: "piped")

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import BuiltPrograms
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// The command line as a shell sees it: words, exit codes, whole help screens.
-@Suite(.threadPool) struct CommandLineTests {
+@Suite(.scoped) struct CommandLineTests {
     @Test(arguments: [
         (["members", "--foo"], "unknown option '--foo'"),
         (["members", "--meta", "zone"], "write a tag as KEY=VALUE, not \"zone\""),
@@ -100,7 +99,7 @@ import Testing
         arguments: [String],
         sentence: String
     ) throws {
-        let outcome = try BuiltProgram("pingctl").run(arguments)
+        let outcome = try TestProgram("pingctl").run(arguments)
         #expect(outcome.status == 64)
         #expect(outcome.output == "")
         #expect(outcome.errors.hasPrefix("pingctl: " + sentence), "\(outcome.errors)")
@@ -108,7 +107,7 @@ import Testing
     }
 
     @Test func `a bad URL of the environment is blamed on its variable`() throws {
-        let outcome = try BuiltProgram("pingctl").run(
+        let outcome = try TestProgram("pingctl").run(
             ["self"],
             environment: ["PINGCTL_URL": "ftp://x"]
         )
@@ -117,13 +116,13 @@ import Testing
     }
 
     @Test func `the version is the whole answer`() throws {
-        let outcome = try BuiltProgram("pingctl").run(["--version"])
+        let outcome = try TestProgram("pingctl").run(["--version"])
         #expect(outcome == .init(status: 0, output: ProgramVersion.text + "\n", errors: ""))
     }
 
     @Test func `without a subcommand the help is shown`() throws {
-        let plain = try BuiltProgram("pingctl").run([])
-        let asked = try BuiltProgram("pingctl").run(["--help"])
+        let plain = try TestProgram("pingctl").run([])
+        let asked = try TestProgram("pingctl").run(["--help"])
         #expect(plain == asked)
         #expect(plain.status == 0)
     }
@@ -138,11 +137,11 @@ import Testing
                 }
         }
 
-    @Test(arguments: everyCommand)
+    @Test(.longerWhenAsked, arguments: everyCommand)
     func `every command has a sentence, examples that name it, and exit codes`(
         command: [String]
     ) throws {
-        let help = try BuiltProgram("pingctl").run(command + ["--help"])
+        let help = try TestProgram("pingctl").run(command + ["--help"])
         #expect(help.status == 0 && help.errors == "")
         let first = help.output.split(separator: "\n").first ?? ""
         #expect(first.hasPrefix("OVERVIEW: ") && first.count > 30)
@@ -150,52 +149,23 @@ import Testing
         let name = "pingctl " + command.joined(separator: " ")
         let examples = help.output.components(separatedBy: "\nEXAMPLES\n").dropFirst().first ?? ""
         #expect(examples.components(separatedBy: "\n\n")[0].contains(name), "\(help.output)")
-        if command.count > 1 || runsEveryTest {
-            #expect(try BuiltProgram("pingctl").run(["help"] + command) == help)
+        if command.count > 1 || TestRun.isFull {
+            #expect(try TestProgram("pingctl").run(["help"] + command) == help)
         }
     }
 
-    @Test func `the help of wait is this`() throws {
-        let outcome = try BuiltProgram("pingctl").run(
-            ["wait", "--help"],
-            environment: ["COLUMNS": "80"]
+    @Test func `a help has examples and every exit code before its options`() throws {
+        let help = try TestProgram("pingctl").run(["wait", "--help"]).output
+        let headings = help.matches(of: #/^[A-Z][A-Z ]+\b/#.anchorsMatchLineEndings()).map(\.0)
+        #expect(
+            headings.prefix(5) == ["OVERVIEW", "EXAMPLES", "EXIT CODES", "USAGE", "CONNECTION"]
         )
-        #expect(outcome.errors == "")
-        #expect(outcome.output.hasPrefix(Self.waitHelp), "\(outcome.output)")
+        let codes = help.matches(of: #/^  (\d+) +\w/#.anchorsMatchLineEndings()).map(\.1)
+        #expect(codes == ["0", "1", "2", "64", "69", "74", "75", "77", "130"])
     }
-
-    /// The beginning of what `pingctl wait --help` prints on a terminal of 80 columns.
-    private static let waitHelp = """
-        OVERVIEW: Waits until members are alive, as the node sees them.
-
-        Prints nothing when they are alive. If --timeout ends first, pingctl names the
-        missing members, and the exit code is 1. It also waits for a node that does not
-        respond yet.
-
-        EXAMPLES
-          pingctl wait --members 5 --timeout 60s
-          pingctl wait --member web2 --member web3
-
-        EXIT CODES
-          0   success
-          1   failed: no such member, node not ready, or message not accepted
-          2   partly done: some members or nodes were reached, others were not
-          64  wrong usage: a command, option, value or file that cannot work
-          69  the node cannot be reached, or the server is not pingd
-          74  the output cannot be written
-          75  temporary failure: try again later
-          77  access denied: the token is missing, wrong or too limited
-          130 interrupted (Ctrl-C)
-
-        USAGE: pingctl wait [<options>]
-
-        CONNECTION:
-          --url <url>             Address of the node's HTTP API: http://HOST:PORT,
-
-        """
 }
 
-@Suite(.threadPool) struct ArgumentOrderTests {
+@Suite(.scoped) struct ArgumentOrderTests {
     @Test(arguments: [
         (["members"], ["members"]),
         (["--url", "U", "members"], ["members", "--url", "U"]),

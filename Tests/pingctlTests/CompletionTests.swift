@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// The completions of both programs, in the shells that they are for.
-@Suite(.threadPool) struct CompletionTests {
+@Suite(.scoped) struct CompletionTests {
     /// A folder with what a shell needs: the scripts of both programs.
     private final class Scripts {
         let folder: String
 
         init(_ shell: String) throws {
-            let place = FileManager.default.temporaryDirectory
-                .appendingPathComponent("completions-\(UUID().uuidString)")
-            try FileManager.default.createDirectory(at: place, withIntermediateDirectories: true)
+            let place = try Temporary.folder()
             folder = place.path
             for program in ["pingctl", "pingd"] {
-                let script = try BuiltProgram(program)
+                let script = try TestProgram(program)
                     .run(["--generate-completion-script", shell])
                 #expect(script.status == 0, "\(script.errors)")
                 try script.output.write(
@@ -28,25 +25,23 @@ import Testing
             }
         }
 
-        deinit { try? FileManager.default.removeItem(atPath: folder) }
-
         /// As zsh finds it.
         func path(_ program: String) -> String { folder + "/_" + program }
     }
 
     /// The environment of a person, with the built programs in reach.
     private func environment(_ home: String) throws -> [String: String] {
-        let programs = URL(filePath: try BuiltProgram("pingctl").path).deletingLastPathComponent()
+        let programs = URL(filePath: try TestProgram("pingctl").path).deletingLastPathComponent()
         return [
             "PATH": programs.path() + ":/usr/bin:/bin", "HOME": home, "TERM": "dumb",
             "LC_ALL": "C.UTF-8",
         ]
     }
 
-    @Test(.whenAsked, .enabled(if: TerminalSession.has("bash")))
+    @Test(.whenAsked, .enabled(if: TestRun.has("tmux", "bash")))
     func `bash completes members, commands and options`() throws {
         let scripts = try Scripts("bash")
-        let node = try LocalNode("node-17")
+        let node = try NodeProcess("node-17")
         let script = """
             set -eu
             source '\(scripts.path("pingctl"))'
@@ -67,7 +62,7 @@ import Testing
             complete_words pingctl members --wa
             complete_words pingd --gossip-in
             """
-        let outcome = try BuiltProgram(path: "/usr/bin/bash").run(
+        let outcome = try TestProgram(path: "/usr/bin/bash").run(
             ["--norc", "-c", script],
             environment: environment(scripts.folder)
         )
@@ -85,7 +80,7 @@ import Testing
     }
 
     /// Types each line, presses Tab, and waits until it is whole.
-    private func check(_ shell: TerminalSession, _ node: LocalNode) throws {
+    private func check(_ shell: TerminalSession, _ node: NodeProcess) throws {
         try shell.wait("the prompt") { $0.first == "ready>" }
         for (typed, whole) in [
             ("pingctl ping --url \(node.url) no", "pingctl ping --url \(node.url) node-17"),
@@ -121,7 +116,7 @@ import Testing
         )
     }
 
-    @Test(.whenAsked, .enabled(if: TerminalSession.has("fish")))
+    @Test(.whenAsked, .enabled(if: TestRun.has("tmux", "fish")))
     func `fish completes members, commands and options`() throws {
         let scripts = try Scripts("fish")
         let shell = try shell("fish --no-config --private", scripts)
@@ -133,10 +128,10 @@ import Testing
             try shell.type(line)
             try shell.press("Enter")
         }
-        try check(shell, try LocalNode("node-17"))
+        try check(shell, try NodeProcess("node-17"))
     }
 
-    @Test(.whenAsked, .enabled(if: TerminalSession.has("zsh")))
+    @Test(.whenAsked, .enabled(if: TestRun.has("tmux", "zsh")))
     func `zsh completes members, commands and options`() throws {
         let scripts = try Scripts("zsh")
         let shell = try shell("zsh -f -i", scripts)
@@ -147,6 +142,6 @@ import Testing
             try shell.type(line)
             try shell.press("Enter")
         }
-        try check(shell, try LocalNode("node-17"))
+        try check(shell, try NodeProcess("node-17"))
     }
 }

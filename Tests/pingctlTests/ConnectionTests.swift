@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// How pingctl reaches a node, and what it says if it cannot.
-@Suite(.threadPool) struct ConnectionTests {
+@Suite(.scoped) struct ConnectionTests {
     private func health(
         _ url: String,
         _ arguments: [String] = [],
         environment: [String: String] = [:]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl")
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl")
             .run(["health", "--url", url] + arguments, environment: environment)
     }
 
@@ -21,7 +20,7 @@ import Testing
         _ server: CannedServer,
         _ arguments: [String] = [],
         environment: [String: String] = [:]
-    ) throws -> BuiltProgram.Outcome {
+    ) throws -> TestProgram.Outcome {
         try withExtendedLifetime(server) {
             try health(server.url, arguments, environment: environment)
         }
@@ -55,7 +54,7 @@ import Testing
     }
 
     @Test func `a ready node is exit code 0, one that is not ready is exit code 1`() throws {
-        let server = CannedServer(ready)
+        let server = try CannedServer(ready)
         #expect(try health(server) == .init(status: 0, output: "ok\n", errors: ""))
         #expect(server.requests[0].hasPrefix("GET /readyz HTTP/1.1"))
         let answer = CannedServer.Answer.json(
@@ -63,41 +62,40 @@ import Testing
             status: "503 Service Unavailable"
         )
         #expect(
-            try health(CannedServer(answer))
+            try health(try CannedServer(answer))
                 == .init(status: 1, output: "unavailable: nobody was joined\n", errors: "")
         )
     }
 
     @Test func `a node that only has to live is asked for that`() throws {
-        let server = CannedServer(ready)
+        let server = try CannedServer(ready)
         #expect(try health(server, ["--live"]).status == 0)
         #expect(server.requests[0].hasPrefix("GET /healthz HTTP/1.1"))
     }
 
     @Test func `a unix socket works like a port`() throws {
-        let path = "/tmp/pingctl-\(UUID().uuidString.prefix(8)).sock"
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        let server = CannedServer(unixPath: path) { _ in .json(#"{"status":"ok"}"#) }
+        let path = Temporary.path()
+        let server = try CannedServer(unixPath: path) { _ in .json(#"{"status":"ok"}"#) }
         #expect(try health(server).output == "ok\n")
         #expect(server.requests[0].contains("Host: localhost\r\n"))
     }
 
     @Test func `the environment names the node, and the flag beats it`() throws {
-        let server = CannedServer(ready)
-        let pingctl = try BuiltProgram("pingctl")
+        let server = try CannedServer(ready)
+        let pingctl = try TestProgram("pingctl")
         #expect(try pingctl.run(["health"], environment: ["PINGCTL_URL": server.url]).status == 0)
         #expect(try health(server, environment: ["PINGCTL_URL": "unix:/no"]).status == 0)
     }
 
     @Test func `a proxy of the environment has no business with this machine`() throws {
-        let server = CannedServer(ready)
+        let server = try CannedServer(ready)
         let dead = "http://127.81.70.1:1"
         let environment = ["http_proxy": dead, "ALL_PROXY": dead]
         #expect(try health(server, environment: environment).status == 0)
     }
 
     @Test func `a proxy that is named counts whatever the environment excepts`() throws {
-        let proxy = CannedServer(ready)
+        let proxy = try CannedServer(ready)
         let outcome = try health(
             "http://127.81.70.1:1",
             ["--proxy", proxy.url],
@@ -108,8 +106,8 @@ import Testing
     }
 
     @Test func `a message is posted once, though a kept connection closes`() throws {
-        let server = CannedServer { count in count == 0 ? .keptJSON("{}") : .bytes([]) }
-        let outcome = try BuiltProgram("pingctl").run([
+        let server = try CannedServer { count in count == 0 ? .keptJSON("{}") : .bytes([]) }
+        let outcome = try TestProgram("pingctl").run([
             "send", "--to", "node2", "--text", "x", "--url", server.url,
             "--url", "http://127.81.70.1:1",
         ])
@@ -119,8 +117,8 @@ import Testing
     }
 
     @Test func `output that cannot be written is said, and is an exit code`() throws {
-        let outcome = try BuiltProgram(path: "/bin/sh").run([
-            "-c", #""$0" "$@" >/dev/full"#, BuiltProgram("pingctl").path, "--version",
+        let outcome = try TestProgram(path: "/bin/sh").run([
+            "-c", #""$0" "$@" >/dev/full"#, TestProgram("pingctl").path, "--version",
         ])
         #expect(outcome.status == 74)
         #expect(
@@ -129,10 +127,9 @@ import Testing
     }
 
     @Test func `the token of a file beats the one of the environment`() throws {
-        let path = "/tmp/pingctl-\(UUID().uuidString.prefix(8)).token"
+        let path = Temporary.path()
         try "  secret\n".write(toFile: path, atomically: true, encoding: .utf8)
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        let server = CannedServer(ready)
+        let server = try CannedServer(ready)
         let environment = ["PINGCTL_TOKEN": "other"]
         _ = try health(server, ["--token-file", path], environment: environment)
         _ = try health(server, environment: environment)
@@ -142,7 +139,7 @@ import Testing
 
     @Test(arguments: ["a\r\nX-Evil: 1", "a b", "é", "   "])
     func `a token that no field can carry is refused`(token: String) throws {
-        let server = CannedServer(ready)
+        let server = try CannedServer(ready)
         let outcome = try health(server, environment: ["PINGCTL_TOKEN": token])
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: PINGCTL_TOKEN has no token"))
@@ -159,7 +156,7 @@ import Testing
     func `what pingd does not say comes from something else`(
         answer: CannedServer.Answer
     ) throws {
-        let server = CannedServer(answer)
+        let server = try CannedServer(answer)
         let outcome = try health(server)
         #expect(outcome.status == 69)
         #expect(outcome.errors.contains("check the URL (--url)"))
@@ -167,27 +164,27 @@ import Testing
     }
 
     @Test func `what is not HTTP is said to be so`() throws {
-        let outcome = try health(CannedServer(.bytes(Array("SSH-2.0-x\r\n".utf8))))
+        let outcome = try health(try CannedServer(.bytes(Array("SSH-2.0-x\r\n".utf8))))
         #expect(outcome.status == 69)
         #expect(outcome.errors.contains("does not speak HTTP"))
     }
 
     @Test func `a server that says nothing is waited for no longer than asked`() throws {
-        let outcome = try health(CannedServer(.silence), ["--timeout", "100ms"])
+        let outcome = try health(try CannedServer(.silence), ["--timeout", "100ms"])
         #expect(outcome.status == 75)
         #expect(outcome.errors.contains("did not respond in time; to wait longer"))
     }
 
     @Test func `a connection that ends early may be tried again`() throws {
-        let outcome = try health(CannedServer(.bytes([])))
+        let outcome = try health(try CannedServer(.bytes([])))
         #expect(outcome.status == 75)
         #expect(outcome.errors.contains("not the gossip port? (--url)"))
     }
 
     @Test func `self shows one fact a line`() throws {
         let body = Samples.node("node1")
-        let server = CannedServer(.json(body))
-        let pingctl = try BuiltProgram("pingctl")
+        let server = try CannedServer(.json(body))
+        let pingctl = try TestProgram("pingctl")
         #expect(
             try pingctl.run(["self", "--url", server.url]).output == """
                 name          node1

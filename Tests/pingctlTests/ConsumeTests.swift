@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl consume` and `pingctl consumers`, and durable messages, against a node with a journal.
-@Suite(.threadPool) struct ConsumeTests {
-    /// A node with a data directory, which `deinit` removes.
+@Suite(.scoped) struct ConsumeTests {
+    /// A node with a data directory.
     private final class KeepingNode {
-        let node: LocalNode
-        let folder = FileManager.default.temporaryDirectory
-            .appendingPathComponent("pingctl-\(UUID().uuidString)").path
+        let node: NodeProcess
+        let folder = Temporary.path()
 
         /// - `backup`: a file to begin with, put into the data directory as the manual says.
         init(_ name: String, _ arguments: [String] = [], restoring backup: String? = nil) throws {
@@ -21,19 +19,13 @@ import Testing
                 try files.createDirectory(atPath: folder, withIntermediateDirectories: false)
                 try files.copyItem(atPath: backup, toPath: folder + "/journal.sqlite")
             }
-            node = try LocalNode(name, ["--data-dir", folder] + arguments)
-        }
-
-        deinit {
-            node.program.send(signal: SIGTERM)
-            _ = try? node.program.waitForExit()
-            try? FileManager.default.removeItem(atPath: folder)
+            node = try NodeProcess(name, ["--data-dir", folder] + arguments)
         }
 
         /// Runs pingctl; words behind `--` stay at the end, because they are another command's.
-        func ask(_ arguments: [String]) throws -> BuiltProgram.Outcome {
+        func ask(_ arguments: [String]) throws -> TestProgram.Outcome {
             let words = arguments.prefix { $0 != "--" }
-            return try BuiltProgram("pingctl").run(
+            return try TestProgram("pingctl").run(
                 words + ["--url", node.url] + arguments[words.endIndex...],
                 environment: ["PATH": "/usr/bin:/bin"]
             )
@@ -96,9 +88,8 @@ import Testing
         try node.fill(["one", "two"])
         #expect(try node.ask(["consume", "mailer", "--count", "1"]).status == 0)
         let file = node.folder + ".sqlite"
-        defer { try? FileManager.default.removeItem(atPath: file) }
         try Data("an older backup".utf8).write(to: URL(fileURLWithPath: file))
-        let done = BuiltProgram.Outcome(status: 0, output: "", errors: "")
+        let done = TestProgram.Outcome(status: 0, output: "", errors: "")
         #expect(try node.ask(["backup", file]) == done)
         #expect(!FileManager.default.fileExists(atPath: file + ".part"))
         try node.fill(["three"])
@@ -113,7 +104,7 @@ import Testing
     @Test func `what comes while it stays is shown, and Ctrl-C ends it with nothing leased`() throws
     {
         let node = try KeepingNode("node1")
-        let consumer = try BuiltProgram("pingctl")
+        let consumer = try TestProgram("pingctl")
             .start(["consume", "mailer", "-o", "ndjson", "--url", node.node.url])
         for text in ["a", "b", "c"] {
             #expect(try node.ask(["send", "--to", "node1", "--text", text]).status == 0)
@@ -149,12 +140,14 @@ import Testing
         #expect(try node.consumers().last == "jobs 0 0")
     }
 
-    @Test(.enabled(if: geteuid() == 0, "process 1 of a new namespace needs root"))
+    @Test(
+        .whenAsked,
+        .enabled(if: TestRun.hasNamespaces, "process 1 of a new namespace needs root")
+    )
     func `as process 1 of a container it removes what commands leave behind`() throws {
         let node = try KeepingNode("node1")
         try node.fill(["leave", "wait", "look"])
         let note = node.folder + ".orphan"
-        defer { try? FileManager.default.removeItem(atPath: note) }
         let script = """
             orphan=$(cat "$0" 2>/dev/null)
             case $(cat) in
@@ -163,8 +156,8 @@ import Testing
                 look) test ! -e /proc/$orphan ;;
             esac
             """
-        let outcome = try BuiltProgram(path: "/usr/bin/unshare").run(
-            ["--pid", "--fork", "--mount-proc", BuiltProgram("pingctl").path, "consume", "jobs"]
+        let outcome = try TestProgram(path: "/usr/bin/unshare").run(
+            ["--pid", "--fork", "--mount-proc", TestProgram("pingctl").path, "consume", "jobs"]
                 + ["--url", node.node.url, "--count", "3", "--", "sh", "-c", script, note],
             environment: ["PATH": "/usr/bin:/bin"]
         )
@@ -175,9 +168,8 @@ import Testing
         let node = try KeepingNode("node1")
         try node.fill(["slow", "never"])
         let gate = node.folder + ".gate"
-        defer { try? FileManager.default.removeItem(atPath: gate) }
         #expect(mkfifo(gate, 0o600) == 0)
-        let consumer = try BuiltProgram("pingctl").start(
+        let consumer = try TestProgram("pingctl").start(
             [
                 "consume", "jobs", "--url", node.node.url, "--", "sh", "-c",
                 "echo begun >&2; cat '\(gate)'; cat",
@@ -238,7 +230,7 @@ import Testing
 
     @Test func `a durable message waits in the node for a member that is away`() throws {
         let node = try KeepingNode("node1")
-        let away = try LocalNode("node2", ["--join", node.node.address])
+        let away = try NodeProcess("node2", ["--join", node.node.address])
         _ = try node.ask(["reachability"])
         away.program.send(signal: SIGKILL)
         _ = try away.program.waitForExit()
@@ -261,7 +253,7 @@ import Testing
     }
 
     @Test func `without a journal there are no consumers, and that is said`() throws {
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         for arguments in [
             ["consume", "a"], ["consumers"], ["consumers", "next", "a"],
             ["consumers", "ack", "a", "1"], ["consumers", "dead"], ["consumers", "discard", "1"],
@@ -300,7 +292,7 @@ import Testing
         arguments: [String],
         sentence: String
     ) throws {
-        let outcome = try BuiltProgram("pingctl").run(
+        let outcome = try TestProgram("pingctl").run(
             arguments,
             environment: ["PATH": "/usr/bin:/bin"]
         )

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 import YAMLText
 
 @testable import pingctl
 
-@Suite(.threadPool) struct ContextFileTests {
+@Suite(.scoped) struct ContextFileTests {
     @Test func `what is written is read again`() throws {
         var file = ContextFile()
         file.put(NodeContext(name: "b", url: "unix:/run/a \"b\".sock", usesNetrc: true))

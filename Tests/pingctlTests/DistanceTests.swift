@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What stands between pingctl and a node far away: TLS, passwords and proxies, as curl takes them.
-@Suite(.threadPool) struct DistanceTests {
+@Suite(.scoped) struct DistanceTests {
     private func run(
         _ arguments: [String],
         _ environment: [String: String] = [:]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(arguments, environment: environment)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(arguments, environment: environment)
     }
 
     @Test(.whenAsked) func `HTTPS is spoken with those whose authority is named`() throws {
         let folder = try TemporaryFolder()
         let certificate = try folder.certificate(for: "IP:127.0.0.1")
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         let front = try Bystander.tls(certificate: certificate, before: node)
         let url = "https://127.0.0.1:\(front.port)"
         let trusted = try run(["members", "--url", url, "--cacert", certificate])
@@ -55,10 +54,10 @@ import Testing
     @Test(.whenAsked) func `a stream and a call go over TLS like anything else`() throws {
         let folder = try TemporaryFolder()
         let certificate = try folder.certificate(for: "IP:127.0.0.1")
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         let front = try Bystander.tls(certificate: certificate, before: node)
         let way = ["--url", "https://127.0.0.1:\(front.port)", "--cacert", certificate]
-        let watched = try BuiltProgram("pingctl").start(["events", "--after", "0"] + way)
+        let watched = try TestProgram("pingctl").start(["events", "--after", "0"] + way)
         _ = try #require(watched.output.wait(for: "member-join"))
         #expect(try run(["send", "--to", "node1", "--text", "by TLS"] + way).status == 0)
         _ = try #require(watched.output.wait(for: "by TLS"))
@@ -72,7 +71,7 @@ import Testing
     {
         let folder = try TemporaryFolder()
         _ = try folder.write("machine 127.0.0.1 login me password secret\n", to: ".netrc")
-        let server = CannedServer { _, request in
+        let server = try CannedServer { _, request in
             request.contains("Authorization: Basic bWU6c2VjcmV0\r\n")
                 ? .json(#"{"status":"ok"}"#)
                 : .json("<html>", status: "401 Unauthorized", type: "text/html")
@@ -86,7 +85,7 @@ import Testing
 
     @Test(.whenAsked) func `a proxy that is named is used, for a node on this machine too`() throws
     {
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         let proxy = try Bystander.proxy(to: node.url)
         let way = ["--proxy", "http://127.0.0.1:\(proxy.port)", "--url", node.url]
         #expect(try run(["health"] + way).output == "ok\n")
@@ -100,7 +99,7 @@ import Testing
     {
         let folder = try TemporaryFolder()
         let certificate = try folder.certificate(for: "DNS:node.invalid")
-        let node = try LocalNode("node1", ["--http-host", "node.invalid"])
+        let node = try NodeProcess("node1", ["--http-host", "node.invalid"])
         let plain = try Bystander.proxy(to: node.url)
         let environment = ["http_proxy": "http://127.0.0.1:\(plain.port)"]
         let far = ["health", "--url", "http://node.invalid:8946"]
@@ -123,7 +122,7 @@ import Testing
     }
 
     @Test(.whenAsked) func `a proxy that fails or refuses is told apart from the node`() throws {
-        let node = try LocalNode("node1")
+        let node = try NodeProcess("node1")
         let dead = try run(["health", "--url", node.url, "--proxy", "http://me:pw@127.81.70.1:1"])
         #expect(dead.status == 69)
         #expect(

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl events -- COMMAND` against servers that stop and come back.
-@Suite(.threadPool) struct EventHandlerTests {
+@Suite(.scoped) struct EventHandlerTests {
     private typealias Answer = CannedServer.Answer
 
     private static let opening = "retry: 50\nid: 41\n\n"
@@ -21,8 +20,8 @@ import Testing
     }
 
     /// The answers come one after the other; the last one is a refusal, which ends pingctl.
-    private func server(_ answers: Answer...) -> CannedServer {
-        CannedServer { count in
+    private func server(_ answers: Answer...) throws -> CannedServer {
+        try CannedServer { count in
             count < answers.count
                 ? answers[count] : .problem(401, "unauthorized", detail: "who are you?")
         }
@@ -33,8 +32,8 @@ import Testing
         _ server: CannedServer,
         _ folder: TemporaryFolder,
         command: [String]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(
             ["events", "--url", server.url] + words + ["--"] + command,
             environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path]
         )
@@ -45,7 +44,7 @@ import Testing
         let events = [Self.opening, Self.frame(42, "web3"), Self.frame(43, "web4")]
         let outcome = try run(
             ["--types", "member-leave"],
-            server(.bytes(Answer.stream(events))),
+            try server(.bytes(Answer.stream(events))),
             folder,
             command: [
                 "sh", "-c",
@@ -81,7 +80,7 @@ import Testing
             entry("22:30:00.000", "later"),
         ]
         let stream = Answer.stream([Self.opening, Self.frame(42, "web3", type: "member-dead")])
-        let server = CannedServer { count, request in
+        let server = try CannedServer { count, request in
             if request.hasPrefix("GET /history?member=web3&types=member-dead ") {
                 return .json("{\"entries\":[\(entries.joined(separator: ","))],\"last\":9}")
             }
@@ -102,7 +101,7 @@ import Testing
         let frame = "event: user-event\nid: 42\ndata: \(data)\n\n"
         let outcome = try run(
             [],
-            server(.bytes(Answer.stream([Self.opening, frame]))),
+            try server(.bytes(Answer.stream([Self.opening, frame]))),
             TemporaryFolder(),
             command: ["sh", "-c", "echo $PINGCTL_EVENT_NAME $PINGCTL_EVENT_MEMBER"]
         )
@@ -112,7 +111,7 @@ import Testing
     @Test func `a later start goes on behind the last event that was dealt with`() throws {
         let folder = try TemporaryFolder()
         let stream = Answer.bytes(Answer.stream([Self.opening, Self.frame(42, "web3")]))
-        let server = server(
+        let server = try server(
             stream,
             .problem(401, "unauthorized", detail: "x"),
             stream,
@@ -134,7 +133,7 @@ import Testing
         let events = [Self.opening, Self.frame(42, "web3"), Self.frame(43, "web4")]
         let outcome = try run(
             ["--attempts", "2"],
-            server(.bytes(Answer.stream(events))),
+            try server(.bytes(Answer.stream(events))),
             folder,
             command: [
                 "sh", "-c",
@@ -153,11 +152,11 @@ import Testing
     @Test func `Ctrl-C lets the command end, and remembers its event`() throws {
         let folder = try TemporaryFolder()
         let events = [Self.opening, Self.frame(42, "web3"), Self.frame(43, "web4")]
-        let server = server(.held(Answer.stream(events)))
+        let server = try server(.held(Answer.stream(events)))
         let go = folder.path + "/go"
         #expect(mkfifo(go, 0o600) == 0)
         let state = folder.path + "/state"
-        let running = try BuiltProgram("pingctl").start(
+        let running = try TestProgram("pingctl").start(
             [
                 "events", "--url", server.url, "--state", state, "--", "sh", "-c",
                 "echo begun; read line <'\(go)'; echo done",
@@ -165,7 +164,7 @@ import Testing
             environment: ["PATH": "/usr/bin:/bin"]
         )
         _ = try #require(running.output.wait(for: "begun"))
-        let second = try BuiltProgram("pingctl").run(
+        let second = try TestProgram("pingctl").run(
             ["events", "--url", server.url, "--state", state, "--", "true"],
             environment: ["PATH": "/usr/bin:/bin"]
         )
@@ -185,7 +184,7 @@ import Testing
         let gap = "event: gap\nid: 44\ndata: {\"reason\":\"forgotten\",\"first\":3,\"last\":9}\n\n"
         let outcome = try run(
             ["--after", "2"],
-            server(.bytes(Answer.stream([gap]))),
+            try server(.bytes(Answer.stream([gap]))),
             folder,
             command: ["echo", "run"]
         )
@@ -195,7 +194,7 @@ import Testing
 
     @Test func `a file that holds something else is left as it is`() throws {
         let folder = try TemporaryFolder()
-        let server = server()
+        let server = try server()
         for (text, words) in [
             ("my notes\n", "was not written by pingctl events, so it is not changed"),
             (
@@ -223,7 +222,7 @@ import Testing
         (["--", "/nonexistent"], "\"/nonexistent\" is not a program in PATH"),
     ])
     func `wrong usage is said before anything is asked`(words: [String], sentence: String) throws {
-        let outcome = try BuiltProgram("pingctl").run(["events"] + words)
+        let outcome = try TestProgram("pingctl").run(["events"] + words)
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: " + sentence), "\(outcome.errors)")
     }

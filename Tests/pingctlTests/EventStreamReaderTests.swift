@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import pingctl
 
-@Suite(.threadPool) struct EventStreamReaderTests {
+@Suite(.scoped) struct EventStreamReaderTests {
     private static let sample =
         "\u{FEFF}retry: 250\nid: 41\n\n: comment\n"
         + "event: member-join\nid: 42\ndata: {\"a\":\ndata:1}\n\n"
@@ -52,7 +53,7 @@ import Testing
 
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `any bytes are read, and alike in any pieces`(seed: UInt64) throws {
-        var random = Xorshift(state: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<500 {
             let bytes = random.bytes(of: "data: \nid: 1\revent:\0x\u{FEFF}", below: 80)
             var (whole, pieces) = (EventStreamReader(), EventStreamReader())

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl events` against servers that stop, stall, lie and come back.
-@Suite(.threadPool) struct EventsTests {
+@Suite(.scoped) struct EventsTests {
     private typealias Answer = CannedServer.Answer
 
     private static let join =
@@ -32,17 +31,17 @@ import Testing
     private func run(
         _ arguments: [String] = [],
         _ server: CannedServer
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(["events", "--url", server.url] + arguments)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(["events", "--url", server.url] + arguments)
     }
 
     /// A server whose answers come one after the other, and whose last one is a refusal.
-    private func server(_ answers: Answer...) -> CannedServer {
-        CannedServer { $0 < answers.count ? answers[$0] : Self.denied }
+    private func server(_ answers: Answer...) throws -> CannedServer {
+        try CannedServer { $0 < answers.count ? answers[$0] : Self.denied }
     }
 
     @Test func `events are rows under a header, each as soon as it has come`() throws {
-        let server = server(
+        let server = try server(
             .bytes(
                 Answer.stream([
                     Self.opening, Self.frame("member-join", 42, Self.join),
@@ -71,7 +70,7 @@ import Testing
 
     @Test func `a stream that is cut in an event goes on behind the last whole one`() throws {
         let whole = Self.frame("member-join", 42, Self.join)
-        let server = server(
+        let server = try server(
             .bytes(Answer.stream([Self.opening, whole, String(whole.prefix(40))])),
             .bytes(Answer.stream(["id: 42\n\n", Self.frame("pong", 43, Self.pong)]))
         )
@@ -88,7 +87,7 @@ import Testing
     }
 
     @Test func `a heartbeat moves the place to come back to`() throws {
-        let server = server(.bytes(Answer.stream([Self.opening, ":\nid: 99\n\n"])))
+        let server = try server(.bytes(Answer.stream([Self.opening, ":\nid: 99\n\n"])))
         _ = try run([], server)
         #expect(server.requests[1].contains("\r\nLast-Event-ID: 99\r\n"))
     }
@@ -112,22 +111,22 @@ import Testing
     ])
     func `a gap is said in words, and is a line of JSON`(data: String, sentence: String) throws {
         let stream = Answer.bytes(Answer.stream([Self.opening, Self.frame("gap", 44, data)]))
-        let shown = try run(["--reconnect", "0s"], server(stream))
+        let shown = try run(["--reconnect", "0s"], try server(stream))
         #expect(shown.errors.hasPrefix("pingctl: " + sentence))
         #expect(shown.output == "")
         #expect(
-            try run(["-o", "ndjson", "--reconnect", "0s"], server(stream)).output == data + "\n"
+            try run(["-o", "ndjson", "--reconnect", "0s"], try server(stream)).output == data + "\n"
         )
     }
 
     @Test func `data of several lines is still one line`() throws {
         let stream = Answer.stream([Self.opening, "data: {\"a\":\ndata: \"b c\"}\n\n"])
-        let outcome = try run(["-o", "json", "--reconnect", "0s"], server(.bytes(stream)))
+        let outcome = try run(["-o", "json", "--reconnect", "0s"], try server(.bytes(stream)))
         #expect(outcome.output == "{\"a\":\"b c\"}\n")
     }
 
     @Test func `a node that does not come back is given up in time`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             count == 0 ? .bytes(Answer.stream([Self.opening])) : .bytes([])
         }
         let outcome = try run(["--reconnect", "300ms"], server)
@@ -137,14 +136,14 @@ import Testing
     }
 
     @Test func `what was never reached is not waited for`() throws {
-        let outcome = try BuiltProgram("pingctl")
+        let outcome = try TestProgram("pingctl")
             .run(["events", "--url", "http://127.81.70.1:1"])
         #expect(outcome.status == 69)
         #expect(outcome.errors.split(separator: "\n").count == 1)
     }
 
     @Test func `a head that does not come is waited for no longer than asked`() throws {
-        let outcome = try run(["--timeout", "100ms"], CannedServer(.silence))
+        let outcome = try run(["--timeout", "100ms"], try CannedServer(.silence))
         #expect(outcome.status == 75)
         #expect(outcome.errors.contains("did not respond in time; to wait longer"))
     }
@@ -157,7 +156,7 @@ import Testing
     func `what is no stream of events comes from something else`(
         answer: CannedServer.Answer
     ) throws {
-        let outcome = try run([], CannedServer(answer))
+        let outcome = try run([], try CannedServer(answer))
         #expect(outcome.status == 69)
         #expect(outcome.errors.contains("check the URL (--url)"))
         #expect(outcome.output == "")
@@ -167,21 +166,21 @@ import Testing
         let endless = Answer.stream([
             Self.opening, "data: " + String(repeating: "x", count: 2 << 20),
         ])
-        let outcome = try run([], server(.held(endless)))
+        let outcome = try run([], try server(.held(endless)))
         #expect(outcome.status == 69)
         #expect(outcome.errors.contains("larger than 1 MiB"))
     }
 
     @Test func `types travel in the query`() throws {
-        let server = server()
+        let server = try server()
         _ = try run(["--types", "pong", "--types", "ping,gap"], server)
         #expect(server.requests[0].hasPrefix("GET /events?types=pong%2Cping%2Cgap HTTP/1.1"))
     }
 
     @Test func `Ctrl-C ends it as it ends other programs`() throws {
         let stream = Answer.stream([Self.opening, Self.frame("pong", 43, Self.pong)])
-        let server = server(.held(stream))
-        let running = try BuiltProgram("pingctl").start(["events", "--url", server.url])
+        let server = try server(.held(stream))
+        let running = try TestProgram("pingctl").start(["events", "--url", server.url])
         _ = try #require(running.output.wait(for: "value=1"))
         running.send(signal: SIGINT)
         #expect(try running.waitForExit() == 130)
@@ -190,16 +189,16 @@ import Testing
 
     @Test func `nobody who reads any more ends it, though nothing more comes`() throws {
         let stream = Answer.stream([Self.opening, Self.frame("pong", 43, Self.pong)])
-        let server = server(.held(stream))
-        let pingctl = try BuiltProgram("pingctl").path
-        let outcome = try BuiltProgram(path: "/bin/sh").run([
+        let server = try server(.held(stream))
+        let pingctl = try TestProgram("pingctl").path
+        let outcome = try TestProgram(path: "/bin/sh").run([
             "-c", "\"$0\" events --url \"$1\" -o ndjson | head -1", pingctl, server.url,
         ])
         #expect(outcome == .init(status: 0, output: Self.pong + "\n", errors: ""))
     }
 
     @Test func `a stream without a sign of life is broken off and made again`() throws {
-        let server = server(.held(Answer.stream([Self.opening])))
+        let server = try server(.held(Answer.stream([Self.opening])))
         let url = try #require(GatewayURL(server.url))
         let client = GatewayClient(
             pool: try TransferPool(for: url),

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Every command reports the same failure in the same way.
-@Suite(.threadPool) struct FailureTests {
+@Suite(.scoped, .longerWhenAsked) struct FailureTests {
     /// One command line for each thing that a node can be asked.
     static let commands: [[String]] = [
         ["members"], ["members", "--watch"], ["owner", "k"], ["ping"], ["ping", "node2"],
@@ -23,14 +22,14 @@ import Testing
         ["consumers", "dead"], ["consumers", "discard", "1"],
     ]
 
-    /// All of them in `scripts/test`; otherwise every fourth, from another one on in each test.
+    /// All of them in a full run; otherwise every fourth, from another one on in each test.
     private static func commands(from first: Int) -> [[String]] {
-        runsEveryTest
+        TestRun.isFull
             ? commands : stride(from: first, to: commands.count, by: 4).map { commands[$0] }
     }
 
-    private func run(_ command: [String], _ more: [String]) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(more + command)
+    private func run(_ command: [String], _ more: [String]) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(more + command)
     }
 
     @Test(arguments: commands(from: 0))
@@ -56,9 +55,9 @@ import Testing
         #expect(outcome.errors.hasSuffix(" --help)\n"))
     }
 
-    /// `cases` in `scripts/test`; otherwise one of them for each command, in turn.
+    /// `cases` in `scripts/test --peers`; otherwise one of them for each command, in turn.
     private static func everyday<Case>(_ cases: [Case], for command: [String]) -> [Case] {
-        guard !runsEveryTest, let place = commands.firstIndex(of: command) else { return cases }
+        guard !TestRun.isFull, let place = commands.firstIndex(of: command) else { return cases }
         return [cases[place % cases.count]]
     }
 
@@ -71,7 +70,7 @@ import Testing
     func `a refusal is the node's own sentence`(command: [String]) throws {
         for (status, code, exitStatus) in Self.everyday(Self.refusals, for: command)
         where command[0] != "health" || status != 503 {
-            let server = CannedServer(.problem(status, code, detail: #"no \u001b[2J"#))
+            let server = try CannedServer(.problem(status, code, detail: #"no \u001b[2J"#))
             let outcome = try run(command, ["--url", server.url])
             #expect(outcome.status == exitStatus)
             #expect(outcome.output == "")
@@ -87,7 +86,7 @@ import Testing
 
     @Test(arguments: promptCommands)
     func `a server that says nothing is exit code 75`(command: [String]) throws {
-        let server = CannedServer(.silence)
+        let server = try CannedServer(.silence)
         let outcome = try run(command, ["--url", server.url, "--timeout", "100ms"])
         #expect(outcome.status == 75)
         #expect(outcome.errors.contains("did not respond in time; to wait longer"))
@@ -100,7 +99,7 @@ import Testing
             .bytes(Array("SSH-2.0-x\r\n\r\n".utf8)),
         ]
         for answer in Self.everyday(answers, for: command) {
-            let server = CannedServer(answer)
+            let server = try CannedServer(answer)
             let outcome = try run(command, ["--url", server.url])
             #expect(outcome.status == 69)
             #expect(outcome.output == "")
@@ -110,10 +109,10 @@ import Testing
 
     @Test func `certificates are looked for where curl looks`() throws {
         // An empty file certifies no server, and is read before a connection is made.
-        let server = CannedServer(.silence)
+        let server = try CannedServer(.silence)
         let url = server.url.replacingOccurrences(of: "http:", with: "https:")
         for variable in ["CURL_CA_BUNDLE", "SSL_CERT_FILE"] {
-            let outcome = try BuiltProgram("pingctl")
+            let outcome = try TestProgram("pingctl")
                 .run(["self", "--url", url], environment: [variable: "/nonexistent.pem"])
             #expect(outcome.status == 69)
             #expect(outcome.errors.contains("CA"), "\(outcome.errors)")
@@ -121,15 +120,12 @@ import Testing
     }
 
     @Test func `a password of netrc is sent only when asked for, and beside no token`() throws {
-        let home = FileManager.default.temporaryDirectory
-            .appendingPathComponent("pingctl-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: home, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: home) }
+        let home = try Temporary.folder()
         try "machine 127.0.0.1 login me password secret\n"
             .write(to: home.appendingPathComponent(".netrc"), atomically: true, encoding: .utf8)
-        let server = CannedServer(.json(#"{"status":"ok"}"#))
+        let server = try CannedServer(.json(#"{"status":"ok"}"#))
         func ask(_ more: [String], _ environment: [String: String]) throws -> String {
-            _ = try BuiltProgram("pingctl").run(
+            _ = try TestProgram("pingctl").run(
                 ["health", "--url", server.url] + more,
                 environment: environment.merging(["HOME": home.path]) { given, _ in given }
             )

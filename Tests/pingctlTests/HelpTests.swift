@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// The texts of all commands, read as a person reads them.
-@Suite(.threadPool) struct HelpTests {
+@Suite(.scoped) struct HelpTests {
     /// Every command, also those below a group.
     static let commands = all(below: PingctlCommand.self)
 
@@ -17,7 +17,8 @@ import Testing
         [command] + command.configuration.subcommands.flatMap { all(below: $0) }
     }
 
-    private static func help(of command: any ParsableCommand.Type) -> String {
+    /// The help of each of `commands`.
+    private static let screens = commands.map { command in
         HelpScreen.fitted(PingctlCommand.helpMessage(for: command, columns: HelpScreen.columns))
     }
 
@@ -29,18 +30,14 @@ import Testing
     }
 
     @Test func `every help screen fits a terminal of 80 columns`() {
-        for command in Self.commands {
-            for line in Self.help(of: command).lines {
-                #expect(line.count <= HelpScreen.columns, "\(line)")
-            }
-        }
+        #expect(Self.screens.flatMap(\.lines).filter { $0.count > HelpScreen.columns } == [])
     }
 
-    @Test(.whenAsked) func `no example is broken into two lines, and the parser accepts each`()
+    @Test func `no example is broken into two lines, and the parser accepts each`()
         throws
     {
-        for command in Self.commands {
-            let lines = Self.help(of: command).lines
+        for (command, screen) in zip(Self.commands, Self.screens) {
+            let lines = screen.lines
             for example in Self.examples(of: command) {
                 #expect(lines.contains("  " + example), "\(example)")
                 let words = try Self.arguments(of: example)
@@ -80,8 +77,8 @@ import Testing
 
     @Test func `no help has a riddle in it`() {
         let riddles = ["whoever", "whom", "nobody", "somebody", "of which", "goodbye", "farewell"]
-        for command in Self.commands {
-            let words = Self.help(of: command).lowercased()
+        for (command, screen) in zip(Self.commands, Self.screens) {
+            let words = screen.lowercased()
                 .lines.joined(separator: " ")
             for riddle in riddles {
                 #expect(!words.contains(riddle), "\(command): \(riddle)")

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl history`, `members NAME` and `forget` against a server that says what the test wants.
-@Suite(.threadPool) struct HistoryTests {
+@Suite(.scoped) struct HistoryTests {
     private static let dead = """
         {"number":7,"at":"2026-12-23T03:12:44.123Z","type":"member-dead","member":"web3",\
         "address":"10.0.0.3:7946","incarnation":1,"cause":"udp-blocked",\
@@ -17,8 +16,8 @@ import Testing
         """
     private static let history = "{\"entries\":[\(dead)],\"last\":7}"
 
-    private func run(_ words: [String], _ server: CannedServer) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(words + ["--url", server.url])
+    private func run(_ words: [String], _ server: CannedServer) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(words + ["--url", server.url])
     }
 
     private func unknown(_ name: String) -> CannedServer.Answer {
@@ -30,7 +29,7 @@ import Testing
     }
 
     @Test func `what happened is a row, and its evidence stands below if it is asked for`() throws {
-        let server = CannedServer(.json(Self.history))
+        let server = try CannedServer(.json(Self.history))
         #expect(
             try run(["history"], server).output == """
                 TIME                      MEMBER  EVENT        DETAIL
@@ -55,22 +54,22 @@ import Testing
         let ping = #"{"at":"2026-12-23T03:12:41.000Z","kind":"ping","text":"No answer."}"#
         let evidence = [ping, ping, ping].joined(separator: ",")
         let entry = Self.dead.replacing(#/"evidence":.*/#, with: "\"evidence\":[\(evidence)]}")
-        let server = CannedServer(.json("{\"entries\":[\(entry)],\"last\":7}"))
+        let server = try CannedServer(.json("{\"entries\":[\(entry)],\"last\":7}"))
         let lines = try run(["history", "-v"], server).output.split(separator: "\n")
         #expect(lines.count == 3 && lines.last?.hasSuffix("No answer. (3 times)") == true)
     }
 
     @Test func `a closed standard output is no place for a socket`() throws {
-        let server = CannedServer(.json(Self.history))
-        let pingctl = try BuiltProgram("pingctl").path
-        let outcome = try BuiltProgram(path: "/bin/sh")
+        let server = try CannedServer(.json(Self.history))
+        let pingctl = try TestProgram("pingctl").path
+        let outcome = try TestProgram(path: "/bin/sh")
             .run(["-c", "\"$0\" history --url \"$1\" >&-", pingctl, server.url])
         #expect(outcome == .init(status: 0, output: "", errors: ""))
         #expect(server.requests.count == 1)
     }
 
     @Test func `filters travel in the query, and days become hours`() throws {
-        let server = CannedServer(.json(Self.history))
+        let server = try CannedServer(.json(Self.history))
         let words = [
             "history", "--since", "7d", "--member", "web 3", "--type", "member-dead", "--type",
             "member-leave", "--limit", "5",
@@ -84,7 +83,7 @@ import Testing
     @Test func `a member is shown in full, with its cause and what led to it`() throws {
         let member = Samples.member("web3", state: "dead", meta: #"{"zone":"1a"}"#).dropLast()
         let answer = member + ",\"cause\":\"udp-blocked\",\"history\":[\(Self.dead)]}"
-        let server = CannedServer(.json(String(answer)))
+        let server = try CannedServer(.json(String(answer)))
         let outcome = try run(["members", "web3"], server)
         #expect(server.requests[0].hasPrefix("GET /members/web3 HTTP/1.1"))
         let lines = outcome.output.split(separator: "\n")
@@ -97,7 +96,7 @@ import Testing
     }
 
     @Test func `an unknown name is refused in the node's words, the others are shown`() throws {
-        let server = CannedServer { [self] _, request in
+        let server = try CannedServer { [self] _, request in
             request.hasPrefix("GET /members/web3 ") ? .json(Samples.member("web3")) : unknown("wb3")
         }
         let none = try run(["members", "wb3"], server)
@@ -111,7 +110,7 @@ import Testing
 
     @Test func `causes have a column behind the others, if there are any`() throws {
         let dead = Samples.member("web3", state: "dead").dropLast() + #","cause":"unreachable"}"#
-        let server = CannedServer(
+        let server = try CannedServer(
             .json(Samples.members([Samples.member("web1", isSelf: true), String(dead)]))
         )
         let lines = try run(["members"], server).output.split(separator: "\n")
@@ -121,7 +120,7 @@ import Testing
     }
 
     @Test func `who has forgotten a member is told, and who was silent is exit code 2`() throws {
-        let server = CannedServer { [self] _, request in
+        let server = try CannedServer { [self] _, request in
             if request.hasPrefix("POST /members/web3/forget ") {
                 return .json(#"{"name":"web3","forgotten":["web1","web2"],"silent":["web4"]}"#)
             }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TestThreads
+import Determinism
+import TestSupport
 import Testing
 
 @testable import pingctl
 
-@Suite(.threadPool) struct JSONElementsTests {
+@Suite(.scoped) struct JSONElementsTests {
     private func lines(_ json: String, _ key: String = "members") -> [String]? {
         JSONElements.elements(of: key, in: Array(json.utf8))?
             .map { String(decoding: $0, as: UTF8.self) }
@@ -38,7 +39,7 @@ import Testing
 
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `any bytes are cut or refused without a trap`(seed: UInt64) {
-        var random = Xorshift(state: seed)
+        var random = SplitMix64(seed: seed)
         let alphabet = Array(#"{}[]",:\ members1"#.utf8)
         for _ in 0..<2_000 {
             let tail = (0..<Int.random(in: 0..<40, using: &random))

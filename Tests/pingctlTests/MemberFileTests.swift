@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl members` writes files for other programs, and has them read again.
-@Suite(.threadPool) struct MemberFileTests {
+@Suite(.scoped) struct MemberFileTests {
     private func run(
         _ arguments: [String],
         _ server: CannedServer,
         environment: [String: String] = ["PATH": "/usr/bin:/bin"]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl")
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl")
             .run(["members", "--url", server.url] + arguments, environment: environment)
     }
 
@@ -85,7 +84,7 @@ import Testing
         ("{{meta.}}", "placeholder {{meta.}}"),
     ])
     func `a template that cannot be meant is refused`(template: String, reason: String) throws {
-        let outcome = try BuiltProgram("pingctl").run(["members", "-o", "template=\(template)"])
+        let outcome = try TestProgram("pingctl").run(["members", "-o", "template=\(template)"])
         #expect(outcome.status == 64)
         #expect(outcome.errors.contains(reason), "\(outcome.errors)")
     }
@@ -93,11 +92,11 @@ import Testing
     // MARK: The file
 
     @Test func `lines are printed, for members that are there`() throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         let outcome = try run(["-o", "hosts", "--name", "n*"], server)
         #expect(outcome.output == "127.0.0.1 node1\n127.0.0.1 node2\n")
         #expect(server.requests[0].hasPrefix("GET /members?state=alive%2Csuspect&name=n%2A HTTP"))
-        let dead = CannedServer(.json(Samples.twoMembers))
+        let dead = try CannedServer(.json(Samples.twoMembers))
         _ = try run(["-o", "hosts", "--state", "dead"], dead)
         #expect(dead.requests[0].hasPrefix("GET /members?state=dead HTTP"))
     }
@@ -109,7 +108,7 @@ import Testing
         try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
         try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: file)
         func content() throws -> String { try String(contentsOfFile: file, encoding: .utf8) }
-        _ = try run(["-o", "hosts", "--file", link], CannedServer(.json(Samples.twoMembers)))
+        _ = try run(["-o", "hosts", "--file", link], try CannedServer(.json(Samples.twoMembers)))
         let expected = """
             127.0.0.1 localhost
             # BEGIN pingctl members
@@ -120,7 +119,7 @@ import Testing
             """
         #expect(try content() == expected)
         try Data((expected + "10.0.0.9 printer\n").utf8).write(to: URL(fileURLWithPath: file))
-        let fewer = CannedServer(.json(Samples.members([Samples.member("node2")])))
+        let fewer = try CannedServer(.json(Samples.members([Samples.member("node2")])))
         _ = try run(["-o", "hosts", "--file", link], fewer)
         let kept = expected.replacingOccurrences(of: "127.0.0.1 node1\n", with: "")
         #expect(try content() == kept + "10.0.0.9 printer\n")
@@ -137,7 +136,7 @@ import Testing
         let command = ["--", "sh", "-c", "cat >>\(log); cat \(file) >>\(log)"]
         let template = ["-o", "template={{name}}", "--file", file]
         for _ in 0..<2 {
-            let server = CannedServer(.json(Samples.members([Samples.member("a")])))
+            let server = try CannedServer(.json(Samples.members([Samples.member("a")])))
             let outcome = try run(template + command, server)
             #expect(outcome.status == 0)
         }
@@ -145,7 +144,7 @@ import Testing
     }
 
     @Test func `changes that follow each other run the command once`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             let names = ["a", "b", "c", "d"].prefix(count + 1).map { Samples.member($0) }
             switch count {
             case 0...3: return .json(Samples.members(names, version: UInt64(count + 1)))
@@ -163,7 +162,7 @@ import Testing
     @Test func `a command that fails is run again`() throws {
         let folder = try TemporaryFolder()
         let marker = folder.path + "/tried"
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             count < 2
                 ? .json(Samples.members([Samples.member("a")], version: 1))
                 : .problem(401, "unauthorized", detail: "who are you?")
@@ -182,16 +181,16 @@ import Testing
         ["-o", "hosts", "--url", "http://127.0.0.1:1", "--url", "http://127.0.0.1:2"],
     ])
     func `what does not go together is refused`(words: [String]) throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         let own = words.contains("--url") ? [] : ["--url", server.url]
         let command = words.firstIndex(of: "--") ?? words.endIndex
-        let outcome = try BuiltProgram("pingctl")
+        let outcome = try TestProgram("pingctl")
             .run(["members"] + words[..<command] + own + words[command...])
         #expect(outcome.status == 64, "\(outcome.errors)")
     }
 
     @Test func `a device is no file to replace`() throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         let outcome = try run(["-o", "hosts", "--file", "/dev/null"], server)
         #expect(outcome.status == 64)
         #expect(FileManager.default.fileExists(atPath: "/dev/null"))

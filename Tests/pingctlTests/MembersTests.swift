@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl members` against a server that says what the test wants.
-@Suite(.threadPool) struct MembersTests {
+@Suite(.scoped) struct MembersTests {
     private func run(
         _ arguments: [String],
         _ server: CannedServer,
         environment: [String: String] = [:]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl")
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl")
             .run(["members", "--url", server.url] + arguments, environment: environment)
     }
 
     @Test func `a table is aligned, and uncoloured when nobody looks`() throws {
-        let outcome = try run([], CannedServer(.json(Samples.twoMembers)))
+        let outcome = try run([], try CannedServer(.json(Samples.twoMembers)))
         #expect(
             outcome.output == """
                 NAME   ADDRESS         STATE    SELF  INCARNATION  SINCE                     META
@@ -30,7 +29,7 @@ import Testing
     }
 
     @Test func `names and chosen columns are all that is shown`() throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         #expect(try run(["-o", "name"], server).output == "node1\nnode2\n")
         #expect(
             try run(["--columns", "state,name"], server).output
@@ -44,48 +43,48 @@ import Testing
 
     @Test func `a hostile name is shown harmless`() throws {
         let members = Samples.members([Samples.member(#"\u001b[2Jevil\n"#)])
-        let outcome = try run([], CannedServer(.json(members)))
+        let outcome = try run([], try CannedServer(.json(members)))
         #expect(outcome.output.contains(#"\u{1b}[2Jevil\n  127"#))
         #expect(!outcome.output.contains("\u{1B}"))
     }
 
     @Test func `JSON is exactly what the server sent`() throws {
-        let outcome = try run(["-o", "json"], CannedServer(.json(Samples.twoMembers)))
+        let outcome = try run(["-o", "json"], try CannedServer(.json(Samples.twoMembers)))
         #expect(outcome.output == Samples.twoMembers + "\n")
     }
 
     @Test func `a line that the server ended is not ended twice`() throws {
-        let outcome = try run(["-o", "json"], CannedServer(.json(Samples.twoMembers + "\n")))
+        let outcome = try run(["-o", "json"], try CannedServer(.json(Samples.twoMembers + "\n")))
         #expect(outcome.output == Samples.twoMembers + "\n")
     }
 
     @Test func `ndjson is a line for each member`() throws {
-        let outcome = try run(["-o", "ndjson"], CannedServer(.json(Samples.twoMembers)))
+        let outcome = try run(["-o", "ndjson"], try CannedServer(.json(Samples.twoMembers)))
         let lines = outcome.output.split(separator: "\n")
         #expect(lines.count == 2)
         #expect(lines[1] == Samples.member("node2", state: "suspect"))
     }
 
     @Test func `filters travel in the query`() throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         _ = try run(["--state", "alive", "--state", "dead", "--name", "n*"], server)
         #expect(server.requests[0].hasPrefix("GET /members?state=alive%2Cdead&name=n%2A HTTP/1.1"))
     }
 
     @Test func `tags travel in the query, each under its own name`() throws {
-        let server = CannedServer(.json(Samples.twoMembers))
+        let server = try CannedServer(.json(Samples.twoMembers))
         _ = try run(["--meta", "zone=1a", "--meta", "a&b=c=d"], server)
         #expect(server.requests[0].hasPrefix("GET /members?meta.zone=1a&meta.a%26b=c%3Dd HTTP/1.1"))
     }
 
     @Test func `no member of that name is exit code 1`() throws {
-        let outcome = try run(["--name", "x"], CannedServer(.json(Samples.members([]))))
+        let outcome = try run(["--name", "x"], try CannedServer(.json(Samples.members([]))))
         #expect(outcome.status == 1)
         #expect(outcome.errors == "pingctl: no member matches \"x\"; see pingctl members\n")
     }
 
     @Test func `watching shows what changes, and asks for what comes after`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             let first = [Samples.member("a"), Samples.member("b"), Samples.member("c")]
             let second = [Samples.member("a"), Samples.member("b", state: "dead")]
             switch count {
@@ -104,7 +103,7 @@ import Testing
     }
 
     @Test func `watching as ndjson gives the lines that changed`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             switch count {
             case 0: .json(Samples.members([Samples.member("a"), Samples.member("b")], version: 1))
             case 1:
@@ -127,7 +126,7 @@ import Testing
     }
 
     @Test func `a watch goes on over a broken connection, and says so once`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             switch count {
             case 0, 3: .json(Samples.members([Samples.member("a\(count)")], version: 1))
             case 1, 2: .bytes([])
@@ -144,9 +143,9 @@ import Testing
 
     @Test func `a reader that has enough ends the program quietly`() throws {
         let many = (0..<20_000).map { Samples.member("node\($0)") }
-        let server = CannedServer(.json(Samples.members(many)))
-        let pingctl = try BuiltProgram("pingctl").path
-        let outcome = try BuiltProgram(path: "/bin/sh").run([
+        let server = try CannedServer(.json(Samples.members(many)))
+        let pingctl = try TestProgram("pingctl").path
+        let outcome = try TestProgram(path: "/bin/sh").run([
             "-c", "\"$0\" members --url \"$1\" -o ndjson | head -1", pingctl, server.url,
         ])
         #expect(outcome.output == Samples.member("node0") + "\n")

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl messages` against a server that says what the test wants.
-@Suite(.threadPool) struct MessagesTests {
+@Suite(.scoped) struct MessagesTests {
     private static func message(_ seq: Int, _ more: String) -> String {
         #"{"seq":\#(seq),"receivedAt":"2026-11-22T22:00:01.250Z","from":null,"via":"stream","#
             + #""bytes":24\#(more)}"#
@@ -28,12 +27,12 @@ import Testing
     private func run(
         _ arguments: [String] = [],
         _ server: CannedServer
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(["messages", "--url", server.url] + arguments)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(["messages", "--url", server.url] + arguments)
     }
 
     @Test func `messages are a table, and harmless`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             count == 0
                 ? .json(Self.page([Self.first, Self.second, Self.third], next: 4))
                 : .json(Self.page([], next: 4))
@@ -55,7 +54,7 @@ import Testing
     }
 
     @Test func `pages come over one connection, and end with the limit`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             .keptJSON(Self.page([[Self.first, Self.second, Self.third][count]], next: count + 2))
         }
         let outcome = try run(
@@ -74,7 +73,7 @@ import Testing
     }
 
     @Test func `a limit alone shows the newest`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             count == 0
                 ? .json(Self.page([], next: 4, gap: true))
                 : .json(Self.page([[Self.second, Self.third][count - 1]], next: count + 2))
@@ -93,7 +92,7 @@ import Testing
 
     @Test func `the newest of a key are looked for as far back as need be`() throws {
         let pings = [5, 7].map { ($0, Self.message($0, #","key":"ping","value":1"#)) }
-        let server = CannedServer { _, request in
+        let server = try CannedServer { _, request in
             let query = request.dropFirst("GET /messages?after=".count)
             let place = UInt64(query.prefix { $0.isNumber })
             let found = pings.filter { $0.0 > place ?? 0 }.map(\.1)
@@ -108,9 +107,9 @@ import Testing
 
     @Test func `an empty inbox is a header, or the server's JSON`() throws {
         let empty = Self.page([], next: 1)
-        let shown = try run([], CannedServer(.json(empty)))
+        let shown = try run([], try CannedServer(.json(empty)))
         #expect(shown.output == "SEQ  RECEIVED  FROM  VIA  BYTES  MESSAGE\n")
-        #expect(try run(["-o", "json"], CannedServer(.json(empty))).output == empty + "\n")
+        #expect(try run(["-o", "json"], try CannedServer(.json(empty))).output == empty + "\n")
     }
 
     @Test(arguments: [
@@ -125,13 +124,13 @@ import Testing
         sentence: String
     ) throws {
         let page = Self.page([], next: next, oldest: oldest, gap: true)
-        let outcome = try run(["--after", "\(after)"], CannedServer(.json(page)))
+        let outcome = try run(["--after", "\(after)"], try CannedServer(.json(page)))
         #expect(outcome.errors == "pingctl: \(sentence)\n")
         #expect(outcome.status == 0)
     }
 
     @Test func `following waits at the node, and goes on where a connection broke`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             switch count {
             case 0: .json(Self.page([Self.first], next: 2))
             case 1: .bytes([])
@@ -152,7 +151,7 @@ import Testing
     }
 
     @Test func `rows that come later stand under the first ones`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             .json(Self.page([[Self.first, Self.second][count]], next: count + 2))
         }
         let outcome = try run(["--follow", "--limit", "2"], server)
@@ -161,7 +160,7 @@ import Testing
     }
 
     @Test func `a node that is gone for good ends it`() throws {
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             count == 0 ? .json(Self.page([Self.first], next: 2)) : .bytes([])
         }
         let outcome = try run(["--follow", "--reconnect", "0s"], server)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
+import Determinism
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl metrics` against a server that says what the test wants.
-@Suite(.threadPool) struct MetricsTests {
+@Suite(.scoped) struct MetricsTests {
     private static let text = """
         # HELP pingd_members Members by state, \\\\ and more.
         # TYPE pingd_members gauge
@@ -25,10 +25,10 @@ import Testing
 
         """
 
-    private func run(_ arguments: [String] = []) throws -> BuiltProgram.Outcome {
-        let server = CannedServer(.json(Self.text, type: "text/plain; version=0.0.4"))
+    private func run(_ arguments: [String] = []) throws -> TestProgram.Outcome {
+        let server = try CannedServer(.json(Self.text, type: "text/plain; version=0.0.4"))
         return try withExtendedLifetime(server) {
-            try BuiltProgram("pingctl").run(["metrics", "--url", server.url] + arguments)
+            try TestProgram("pingctl").run(["metrics", "--url", server.url] + arguments)
         }
     }
 
@@ -109,7 +109,7 @@ import Testing
 
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `any text is read or passed over, without a trap`(seed: UInt64) {
-        var random = Xorshift(state: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<2_000 {
             let bytes = random.bytes(of: "a{b=\"c\"} 1\\\n# TYPE HELP ,", below: 60)
             let text = String(decoding: bytes, as: UTF8.self)

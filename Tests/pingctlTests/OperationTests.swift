@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// The commands that change a node or ask it one thing, against a server that says what the test
 /// wants.
-@Suite(.threadPool) struct OperationTests {
+@Suite(.scoped) struct OperationTests {
     private func run(
         _ arguments: [String],
         _ server: CannedServer,
         input: String = ""
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(arguments + ["--url", server.url], input: input)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(arguments + ["--url", server.url], input: input)
     }
 
     private func body(_ request: String) -> String {
@@ -23,7 +22,9 @@ import Testing
     // MARK: broadcast
 
     @Test func `a broadcast says what it has been made of`() throws {
-        let server = CannedServer(.json(#"{"id":"01J","bytes":24,"members":4}"#, status: "202 OK"))
+        let server = try CannedServer(
+            .json(#"{"id":"01J","bytes":24,"members":4}"#, status: "202 OK")
+        )
         let outcome = try run(["broadcast", "--key", "ping", "--value", "7"], server)
         #expect(outcome.output == "ID   BYTES  MEMBERS\n01J  24     4\n")
         #expect(server.requests[0].hasPrefix("POST /broadcast HTTP/1.1"))
@@ -34,7 +35,7 @@ import Testing
     }
 
     @Test func `a broadcast that nobody can hear is said, and is no failure`() throws {
-        let server = CannedServer(.json(#"{"id":"01J","bytes":24,"members":0}"#))
+        let server = try CannedServer(.json(#"{"id":"01J","bytes":24,"members":0}"#))
         let outcome = try run(["broadcast", "--text", "x"], server)
         #expect(outcome.status == 0)
         #expect(outcome.errors.hasPrefix("pingctl: no other member can receive it"))
@@ -47,7 +48,7 @@ import Testing
 
     @Test(arguments: [["meta"], ["meta", "get"]])
     func `tags are shown with the room that is left`(words: [String]) throws {
-        let server = CannedServer(.json(Self.meta + "}"))
+        let server = try CannedServer(.json(Self.meta + "}"))
         #expect(
             try run(words, server).output == """
                 TAG   VALUE
@@ -73,7 +74,7 @@ import Testing
         method: String,
         expected: String
     ) throws {
-        let server = CannedServer(.json(Self.meta + #","told":true}"#))
+        let server = try CannedServer(.json(Self.meta + #","told":true}"#))
         let outcome = try run(["meta"] + words, server)
         #expect(outcome.status == 0)
         #expect(server.requests[0].hasPrefix("\(method) /meta?timeout=10s HTTP/1.1\r\n"))
@@ -82,7 +83,7 @@ import Testing
     }
 
     @Test func `tags of which not everyone was told are exit code 2`() throws {
-        let server = CannedServer(.json(Self.meta + #","told":false}"#))
+        let server = try CannedServer(.json(Self.meta + #","told":false}"#))
         let outcome = try run(["meta", "set", "a=b", "--timeout", "1s"], server)
         #expect(outcome.status == 2)
         #expect(outcome.errors.contains("not all members know it after 1s"))
@@ -96,7 +97,7 @@ import Testing
     @Test(arguments: [([joined], 0), ([joined, failed], 2)] as [([String], Int32)])
     func `a join has a row for each address`(results: [String], status: Int32) throws {
         let list = results.joined(separator: ",")
-        let server = CannedServer(
+        let server = try CannedServer(
             .json(#"{"joined":1,"failed":\#(results.count - 1),"results":[\#(list)]}"#)
         )
         let outcome = try run(["join", "a:1", "b", "--timeout", "3s"], server)
@@ -113,7 +114,7 @@ import Testing
         let result =
             #"{"address":"a:8946","status":"failed","#
             + #""error":"the answer cannot be understood: type 72 is unknown here"}"#
-        let server = CannedServer(
+        let server = try CannedServer(
             .problem(
                 502,
                 "join-failed",
@@ -128,7 +129,7 @@ import Testing
     }
 
     @Test func `a join that reached nobody shows why, and is exit code 1`() throws {
-        let server = CannedServer(
+        let server = try CannedServer(
             .problem(
                 502,
                 "join-failed",
@@ -144,7 +145,7 @@ import Testing
     }
 
     @Test func `a leave wants a word first, and nothing is sent without it`() throws {
-        let server = CannedServer(.json(#"{"left":true,"told":true}"#))
+        let server = try CannedServer(.json(#"{"left":true,"told":true}"#))
         let refused = try run(["leave"], server)
         #expect(refused.status == 64)
         #expect(refused.errors.contains("--yes"))
@@ -162,12 +163,12 @@ import Testing
             + #""uptimeSeconds":1,"incarnation":1,"healthScore":0,"#
             + #""protocol":{"min":1,"max":5,"current":2},"delegate":{"min":0,"max":0,"current":0},"#
             + #""ready":true,"joined":false,"leaving":false,"counters":{},"queues":{}}"#
-        let server = CannedServer { count in
+        let server = try CannedServer { count in
             .json(count == 0 ? me : #"{"left":true,"told":true}"#)
         }
         // script(1) makes the terminal that a person would sit at.
-        let pingctl = try BuiltProgram("pingctl").path
-        let outcome = try BuiltProgram(path: "/usr/bin/script").run(
+        let pingctl = try TestProgram("pingctl").path
+        let outcome = try TestProgram(path: "/usr/bin/script").run(
             ["-qec", "\(pingctl) leave --url \(server.url)", "/dev/null"],
             input: word + "\n"
         )
@@ -180,7 +181,7 @@ import Testing
     }
 
     @Test func `a leave that not all were told of is exit code 2`() throws {
-        let server = CannedServer(.json(#"{"left":true,"told":false}"#))
+        let server = try CannedServer(.json(#"{"left":true,"told":false}"#))
         let outcome = try run(["leave", "--yes"], server)
         #expect(outcome.status == 2)
         #expect(outcome.errors.contains("not all members know it after 10s"))
@@ -195,7 +196,7 @@ import Testing
 
     @Test(arguments: [["keys"], ["keys", "list"]])
     func `keys are shown by their names`(words: [String]) throws {
-        let server = CannedServer(.json(Self.keys(saved: false)))
+        let server = try CannedServer(.json(Self.keys(saved: false)))
         let outcome = try run(words, server)
         #expect(
             outcome.output == """
@@ -223,7 +224,7 @@ import Testing
         expected: String
     ) throws {
         for isSaved in [true, false] {
-            let server = CannedServer(.json(Self.keys(saved: isSaved)))
+            let server = try CannedServer(.json(Self.keys(saved: isSaved)))
             let outcome = try run(
                 ["keys"] + words,
                 server,
@@ -238,7 +239,7 @@ import Testing
 
     @Test(arguments: ["", "AAEC", "not base64 at all", "AAECAwQFBgcICQoLDA0ODw", "\u{0}"])
     func `what is no key is not sent away, nor shown`(text: String) throws {
-        let server = CannedServer(.json(Self.keys(saved: true)))
+        let server = try CannedServer(.json(Self.keys(saved: true)))
         let outcome = try run(["keys", "install", "-"], server, input: text)
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: standard input has no valid key; make one"))
@@ -247,7 +248,7 @@ import Testing
     }
 
     @Test func `new keys are new, and what a node takes`() throws {
-        let pingctl = try BuiltProgram("pingctl")
+        let pingctl = try TestProgram("pingctl")
         for bits in [128, 192, 256] {
             let keys = try (0..<2).map { _ in
                 try pingctl.run(["keys", "generate", "--bits", "\(bits)"]).output
@@ -264,7 +265,7 @@ import Testing
 
     @Test func `an owner is a row, and its key is asked for as it is`() throws {
         let member = Samples.member("node3")
-        let server = CannedServer(
+        let server = try CannedServer(
             .json(
                 #"{"key":"a b","owner":"node3","self":false,"candidates":5,"version":17,"#
                     + #""member":\#(member)}"#
@@ -282,7 +283,7 @@ import Testing
     }
 
     @Test func `a message for the nearest members names their number and tags`() throws {
-        let server = CannedServer(.json(Samples.delivery([("node3", nil)])))
+        let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         let words = ["send", "--near", "1", "--meta", "role=a b", "--meta", "zone=1"]
         _ = try run(words + ["--text", "x"], server)
         _ = try run(words + ["--file", "/dev/null"], server)
@@ -294,14 +295,14 @@ import Testing
     }
 
     @Test func `a call of the nearest member names its tags`() throws {
-        let server = CannedServer(.json(Samples.delivery([("node3", nil)])))
+        let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         _ = try run(["rpc", "*", "get", "--near", "1", "--meta", "role=a b"], server)
         let target = "POST /rpc/%2A/get?timeout=10s&near=1&meta.role=a%20b HTTP/1.1"
         #expect(server.requests[0].hasPrefix(target))
     }
 
     @Test func `a message for an owner says whose`() throws {
-        let server = CannedServer(.json(Samples.delivery([("node3", nil)])))
+        let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         _ = try run(["send", "--owner", "user 42", "--text", "x"], server)
         _ = try run(["send", "--owner", "user 42", "--file", "/dev/null"], server)
         #expect(body(server.requests[0]).hasSuffix(#""to":{"owner":"user 42"}}"#))

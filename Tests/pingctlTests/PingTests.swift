@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl ping` through nodes that get no pongs, or cannot send.
-@Suite(.threadPool) struct PingTests {
+@Suite(.scoped) struct PingTests {
     private typealias Answer = CannedServer.Answer
 
     private static let opening = "retry: 50\nid: 41\n\n"
@@ -18,8 +17,8 @@ import Testing
     private func server(
         send: Answer,
         events: Answer = .held(Answer.stream([Self.opening]))
-    ) -> CannedServer {
-        CannedServer { _, request in
+    ) throws -> CannedServer {
+        try CannedServer { _, request in
             if request.hasPrefix("GET /events?types=pong ") { return events }
             if request.hasPrefix("GET /members") { return .json(Samples.twoMembers) }
             return send
@@ -29,13 +28,13 @@ import Testing
     private func run(
         _ arguments: [String],
         _ server: CannedServer
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl")
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl")
             .run(["ping", "--url", server.url, "--count", "1", "--wait", "100ms"] + arguments)
     }
 
     @Test func `each ping has its own value, and goes to one member`() throws {
-        let server = server(send: .json(Samples.delivery([("node2", nil)])))
+        let server = try server(send: .json(Samples.delivery([("node2", nil)])))
         let outcome = try run(["--count", "3", "--interval", "10ms"], server)
         #expect(outcome.status == 1)
         let pings = server.requests.filter { $0.hasPrefix("POST /send ") }
@@ -51,7 +50,7 @@ import Testing
         let results =
             #","results":[{"to":"node2","status":"failed","via":"stream","bytes":1,"#
             + #""ms":0.1,"error":"nothing listens\u001b there","code":"connection-refused"}]"#
-        let server = server(
+        let server = try server(
             send: .problem(502, "delivery-failed", detail: "no", retryable: true, more: results)
         )
         let outcome = try run([], server)
@@ -67,7 +66,7 @@ import Testing
     }
 
     @Test func `who may not send is told once, with what is known until then`() throws {
-        let server = server(send: .problem(403, "not-permitted", detail: "you may not send"))
+        let server = try server(send: .problem(403, "not-permitted", detail: "you may not send"))
         let outcome = try run([], server)
         #expect(outcome.status == 77)
         #expect(outcome.errors.hasPrefix("pingctl: you may not send (use a token"))
@@ -80,7 +79,7 @@ import Testing
         let stream = Answer.stream([
             Self.opening, "event: pong\nid: 42\n\(pong)\n\n", "event: pong\ndata: nonsense\n\n",
         ])
-        let server = server(
+        let server = try server(
             send: .json(Samples.delivery([("node2", nil)])),
             events: .held(stream)
         )
@@ -93,7 +92,7 @@ import Testing
     }
 
     @Test func `a stream that cannot be got back ends it with a summary`() throws {
-        let server = server(
+        let server = try server(
             send: .json(Samples.delivery([("node2", nil)])),
             events: .bytes(Answer.stream([Self.opening]))
         )
@@ -102,7 +101,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct LatencyReportTests {
+@Suite(.scoped) struct LatencyReportTests {
     @Test func `percentiles are of the nearest rank`() {
         let report = LatencyReport((1...1_000).reversed().map { .microseconds($0) })
         #expect(report.percentile(thousandths: 500) == .microseconds(500))
@@ -157,7 +156,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct PingTrackerTests {
+@Suite(.scoped) struct PingTrackerTests {
     private let begin = ContinuousClock.now
 
     private func ping(_ member: String, _ sequence: Int, _ value: UInt64) -> PingTracker.Ping {

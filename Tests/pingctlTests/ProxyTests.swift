@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl proxy`, the whole way to an application and back.
-@Suite(.threadPool) struct ProxyTests {
+@Suite(.scoped) struct ProxyTests {
     private typealias Answer = CannedServer.Answer
 
     /// A node, and another beside which the application is.
-    private func nodes(_ application: CannedServer) throws -> [LocalNode] {
-        try LocalNode.cluster(2, last: ["--upstream", application.url])
+    private func nodes(_ application: CannedServer) throws -> [NodeProcess] {
+        try NodeProcess.cluster(2, last: ["--upstream", application.url])
     }
 
     private func head(_ request: String) -> [String] {
@@ -21,7 +20,7 @@ import Testing
     }
 
     @Test(.whenAsked) func `a request reaches the application as curl would send it`() throws {
-        let application = CannedServer(.json("{\"a\":1}"))
+        let application = try CannedServer(.json("{\"a\":1}"))
         let nodes = try nodes(application)
         let got = try nodes[0].ask(["proxy", "node2", "users/a b?page=2#top"])
         #expect(got == .init(status: 0, output: "{\"a\":1}", errors: ""))
@@ -51,7 +50,7 @@ import Testing
     }
 
     @Test(.whenAsked) func `an application's error is an answer, unless it is to fail`() throws {
-        let application = CannedServer(.json("gone", status: "410 Gone", type: "text/plain"))
+        let application = try CannedServer(.json("gone", status: "410 Gone", type: "text/plain"))
         let nodes = try nodes(application)
         let shown = try nodes[0].ask(["proxy", "node2", "/x"])
         #expect(shown == .init(status: 0, output: "gone", errors: ""))
@@ -74,7 +73,7 @@ import Testing
     }
 
     @Test(.whenAsked) func `what the nodes refuse is said, and is an exit code`() throws {
-        let application = CannedServer(.json("{}"))
+        let application = try CannedServer(.json("{}"))
         let nodes = try nodes(application)
         let unknown = try nodes[0].ask(["proxy", "nobody", "/"])
         #expect(unknown.status == 1)
@@ -94,7 +93,7 @@ import Testing
     @Test(.whenAsked) func `a refusal is told from an answer behind a proxy that names itself`()
         throws
     {
-        let server = CannedServer { _, request in
+        let server = try CannedServer { _, request in
             if request.hasPrefix("GET /self ") { return .json(Samples.node("node1")) }
             let hops = request.contains("/application") ? "1.1 node1, 1.1 nginx" : "1.1 nginx"
             return .json(
@@ -104,7 +103,7 @@ import Testing
                 type: "application/problem+json"
             )
         }
-        let pingctl = try BuiltProgram("pingctl")
+        let pingctl = try TestProgram("pingctl")
         let refused = try pingctl.run(["proxy", "nobody", "/x", "--url", server.url])
         #expect(refused == .init(status: 1, output: "", errors: "pingctl: no.\n"))
         let answered = try pingctl.run(["proxy", "node2", "/application", "--url", server.url])
@@ -113,9 +112,9 @@ import Testing
     }
 
     @Test(.whenAsked) func `a body is written as it comes, however long it takes`() throws {
-        let application = CannedServer(.held(Answer.stream(["first\n"], type: "text/plain")))
+        let application = try CannedServer(.held(Answer.stream(["first\n"], type: "text/plain")))
         let nodes = try nodes(application)
-        let running = try BuiltProgram("pingctl")
+        let running = try TestProgram("pingctl")
             .start(["proxy", "node2", "/", "--timeout", "10s", "--url", nodes[0].url])
         _ = try #require(running.output.wait(for: "first\n"))
         // The connection closes before the whole body has come.
@@ -127,7 +126,7 @@ import Testing
     @Test(.whenAsked) func `an application that says nothing is waited for no longer than asked`()
         throws
     {
-        let application = CannedServer(.silence)
+        let application = try CannedServer(.silence)
         let nodes = try nodes(application)
         let outcome = try nodes[0].ask(["proxy", "node2", "/", "--timeout", "2s"])
         #expect(outcome.status == 75)
@@ -144,7 +143,7 @@ import Testing
         (["-d", "@/nonexistent"], "cannot read /nonexistent: no such file"),
     ])
     func `what cannot be asked is one sentence`(options: [String], sentence: String) throws {
-        let outcome = try BuiltProgram("pingctl")
+        let outcome = try TestProgram("pingctl")
             .run(["proxy", "node2", "/"] + options + ["--url", "http://127.81.70.1:1"])
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: " + sentence), "\(outcome.errors)")
@@ -152,8 +151,8 @@ import Testing
 
     @Test func `the field of the token is not given twice`() throws {
         let arguments = ["proxy", "node2", "/", "-H", "authorization: Basic eDp5"]
-        let server = CannedServer(.json("{}", status: "200 OK\r\nVia: 1.1 node1"))
-        let pingctl = try BuiltProgram("pingctl")
+        let server = try CannedServer(.json("{}", status: "200 OK\r\nVia: 1.1 node1"))
+        let pingctl = try TestProgram("pingctl")
         let refused = try pingctl.run(
             arguments + ["--url", server.url],
             environment: ["PINGCTL_TOKEN": "secret"]

@@ -1,33 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl event` and `pingctl query`.
-@Suite(.threadPool) struct QueryCommandTests {
+@Suite(.scoped) struct QueryCommandTests {
     private static let first =
         #"{"from":"web1","ms":1.2,"bytes":9,"text":"a b\n\u001b[2J\n","base64":"YSBiChtbMkoK"}"#
     private static let second = #"{"from":"web2","ms":2,"bytes":1,"base64":"/w=="}"#
     private static let failure = #"{"from":"web3","ms":3,"error":"no disk"}"#
 
     /// A server that streams these lines as the answer to a query.
-    private func server(_ lines: [String], end: String = "0\r\n\r\n") -> CannedServer {
+    private func server(_ lines: [String], end: String = "0\r\n\r\n") throws -> CannedServer {
         let pieces = lines.map { $0 + "\n" }
         let stream = CannedServer.Answer.stream(pieces, type: "application/x-ndjson")
-        return CannedServer(.bytes(stream + Array(end.utf8)))
+        return try CannedServer(.bytes(stream + Array(end.utf8)))
     }
 
     private func run(
         _ arguments: [String],
         _ server: CannedServer
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(arguments + ["--url", server.url])
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(arguments + ["--url", server.url])
     }
 
     @Test func `each line of an answer begins with its member`() throws {
-        let server = server([Self.first, Self.second, #"{"silent":[]}"#])
+        let server = try server([Self.first, Self.second, #"{"silent":[]}"#])
         let outcome = try run(["query", "load", "now", "--to", "a b", "--tag", "role=db"], server)
         #expect(
             outcome
@@ -44,7 +43,7 @@ import Testing
     }
 
     @Test func `members that failed or were silent are named, which is exit code 2`() throws {
-        let server = server([Self.failure, Self.second, #"{"silent":["web4","web5"]}"#])
+        let server = try server([Self.failure, Self.second, #"{"silent":["web4","web5"]}"#])
         let outcome = try run(["query", "load", "--timeout", "3s", "-o", "ndjson"], server)
         #expect(outcome.status == 2)
         #expect(outcome.output.hasPrefix(Self.failure + "\n" + Self.second + "\n"))
@@ -67,13 +66,13 @@ import Testing
         (#"{"silent":[]}"#, "no member matches, so the query was not sent; see pingctl members"),
     ])
     func `no answer at all is exit code 1`(line: String, sentence: String) throws {
-        let outcome = try run(["query", "load"], server([line]))
+        let outcome = try run(["query", "load"], try server([line]))
         #expect(outcome == .init(status: 1, output: "", errors: "pingctl: \(sentence)\n"))
     }
 
     @Test func `answers that break off are no result`() throws {
         for end in ["0\r\n\r\n", ""] {
-            let outcome = try run(["query", "load"], server([Self.second], end: end))
+            let outcome = try run(["query", "load"], try server([Self.second], end: end))
             #expect(outcome.status == 75)
             #expect(outcome.output == "web2: base64 /w==\n")
         }
@@ -82,18 +81,18 @@ import Testing
     @Test func `JSON comes as the server sent it`() throws {
         let json =
             #"{"name":"load", "answers":["# + Self.second + #"],"failed":[],"silent":["web4"]}"#
-        let server = CannedServer(.json(json))
+        let server = try CannedServer(.json(json))
         let outcome = try run(["query", "load", "-o", "json"], server)
         #expect((outcome.status, outcome.output) == (2, json + "\n"))
         #expect(server.requests[0].contains("\r\nAccept: application/json"))
     }
 
     @Test func `a refusal is said, and an older node is named as such`() throws {
-        let refused = CannedServer(.problem(413, "payload-too-large", detail: "too much"))
+        let refused = try CannedServer(.problem(413, "payload-too-large", detail: "too much"))
         let outcome = try run(["query", "load"], refused)
         let sentence = "pingctl: too much (send less data)\n"
         #expect(outcome == .init(status: 64, output: "", errors: sentence))
-        let old = CannedServer(.problem(404, "not-found", detail: "nothing"))
+        let old = try CannedServer(.problem(404, "not-found", detail: "nothing"))
         for command in ["event", "query"] {
             let outcome = try run([command, "load"], old)
             #expect(outcome.status == 69 && outcome.errors.contains("update its pingd"))
@@ -102,7 +101,7 @@ import Testing
 
     @Test func `an event carries a text or a file, and the table says to how many`() throws {
         let answer = #"{"name":"deploy","bytes":4,"members":0}"#
-        let server = CannedServer(.json(answer, status: "202 Accepted"))
+        let server = try CannedServer(.json(answer, status: "202 Accepted"))
         let outcome = try run(["event", "deploy", "v1.2", "--coalesce"], server)
         #expect(outcome.status == 0)
         #expect(outcome.output == "EVENT   BYTES  MEMBERS\ndeploy  4      0\n")
@@ -114,9 +113,9 @@ import Testing
     }
 
     @Test func `a command answers the queries of a cluster`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let script = #"[ $PINGCTL_QUERY_NAME = load ] && cat || { echo no disk >&2; exit 1; }"#
-        let taker = try BuiltProgram("pingctl").start(
+        let taker = try TestProgram("pingctl").start(
             ["query", "serve", "load,fail", "--url", nodes[1].url, "--", "sh", "-c", script],
             environment: ["PATH": "/usr/bin:/bin"]
         )
@@ -143,7 +142,7 @@ import Testing
         (["query", "serve", "a,", "--", "true"], "a query's name must be 1 to 255 bytes"),
     ])
     func `what cannot be asked is one sentence`(arguments: [String], sentence: String) throws {
-        let outcome = try BuiltProgram("pingctl").run(arguments)
+        let outcome = try TestProgram("pingctl").run(arguments)
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: " + sentence), "\(outcome.errors)")
     }

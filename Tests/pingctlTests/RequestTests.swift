@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
-@Suite(.threadPool) struct RequestTests {
+@Suite(.scoped) struct RequestTests {
     @Test(arguments: [
         ("http://127.0.0.1:8946", "http://127.0.0.1:8946", true),
         ("127.0.0.1:8946", "http://127.0.0.1:8946", true),

@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// `pingctl send` against a server that says what the test wants.
-@Suite(.threadPool) struct SendTests {
+@Suite(.scoped) struct SendTests {
     private func run(
         _ arguments: [String],
         _ server: CannedServer,
         input: String = ""
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(["send", "--url", server.url] + arguments, input: input)
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(["send", "--url", server.url] + arguments, input: input)
     }
 
     private let delivered = CannedServer.Answer.json(Samples.delivery([("node2", nil)]))
 
     @Test func `a ping to all arrives as the API wants it`() throws {
-        let server = CannedServer(delivered)
+        let server = try CannedServer(delivered)
         let outcome = try run(["--key", "ping", "--value", "18446744073709551615"], server)
         let request = server.requests[0]
         #expect(request.hasPrefix("POST /send HTTP/1.1\r\n"))
@@ -42,7 +41,7 @@ import Testing
     }
 
     @Test func `standard input is sent as raw bytes`() throws {
-        let server = CannedServer(delivered)
+        let server = try CannedServer(delivered)
         let outcome = try run(
             ["--to", "a b", "--file", "-", "--best-effort", "--timeout", "3s"],
             server,
@@ -56,14 +55,14 @@ import Testing
     }
 
     @Test func `an empty file is an empty message`() throws {
-        let server = CannedServer(delivered)
+        let server = try CannedServer(delivered)
         #expect(try run(["--file", "/dev/null"], server).status == 0)
         #expect(server.requests[0].contains("Content-Length: 0\r\n"))
     }
 
     @Test func `a message that reached some is exit code 2`() throws {
         let answer = Samples.delivery([("node2", nil), ("node3", "timed out")])
-        let outcome = try run(["--text", "x"], CannedServer(.json(answer)))
+        let outcome = try run(["--text", "x"], try CannedServer(.json(answer)))
         #expect(outcome.status == 2)
         #expect(outcome.output.contains("node3  failed  stream  24     0.41  timed out\n"))
     }
@@ -72,7 +71,7 @@ import Testing
         let results =
             #","results":[{"to":"node2","status":"failed","via":"stream","bytes":1,"#
             + #""ms":0.1,"error":"connection refused","code":"connection-refused"}]"#
-        let server = CannedServer(
+        let server = try CannedServer(
             .problem(502, "delivery-failed", detail: "nobody took it", more: results)
         )
         let outcome = try run(["--text", "x"], server)
@@ -82,7 +81,7 @@ import Testing
     }
 
     @Test func `nobody to send to is said, and is no failure`() throws {
-        let outcome = try run(["--text", "x"], CannedServer(.json(Samples.delivery([]))))
+        let outcome = try run(["--text", "x"], try CannedServer(.json(Samples.delivery([]))))
         #expect(outcome.status == 0)
         #expect(outcome.output == "")
         #expect(
@@ -92,9 +91,9 @@ import Testing
 
     @Test func `results come as lines, or as the server sent them`() throws {
         let body = Samples.delivery([("node2", nil), ("node3", nil)])
-        let json = try run(["--text", "x", "-o", "json"], CannedServer(.json(body)))
+        let json = try run(["--text", "x", "-o", "json"], try CannedServer(.json(body)))
         #expect(json.output == body + "\n")
-        let lines = try run(["--text", "x", "-o", "ndjson"], CannedServer(.json(body)))
+        let lines = try run(["--text", "x", "-o", "ndjson"], try CannedServer(.json(body)))
         #expect(lines.output.split(separator: "\n").count == 2)
     }
 
@@ -108,7 +107,7 @@ import Testing
         code: String,
         exitStatus: Int32
     ) throws {
-        let server = CannedServer(.problem(status, code, detail: #"no: \"x\"\u001b[2J"#))
+        let server = try CannedServer(.problem(status, code, detail: #"no: \"x\"\u001b[2J"#))
         let outcome = try run(["--text", "x"], server)
         #expect(outcome.status == exitStatus)
         #expect(outcome.output == "")
@@ -116,12 +115,12 @@ import Testing
     }
 
     @Test func `how far to wait and the key of the request arrive`() throws {
-        let server = CannedServer(delivered)
+        let server = try CannedServer(delivered)
         let asked = ["--text", "x", "--wait", "delivered", "--idempotency-key", "order-17"]
         #expect(try run(asked, server).status == 0)
         #expect(server.requests[0].contains("\r\nIdempotency-Key: order-17\r\n"))
         #expect(server.requests[0].contains(#""wait":"delivered""#))
-        let raw = CannedServer(delivered)
+        let raw = try CannedServer(delivered)
         #expect(try run(["--file", "/dev/null", "--wait", "sent"], raw).status == 0)
         #expect(raw.requests[0].contains("&wait=sent HTTP/1.1\r\n"))
     }
@@ -130,11 +129,14 @@ import Testing
         let body =
             #"{"id":"01J","sent":1,"delivered":0,"failed":0,"pending":1,"results":[{"to":"b","#
             + #""status":"sent","via":"lane","confirmable":true,"bytes":1,"ms":2}]}"#
-        let outcome = try run(["--text", "x", "--wait", "delivered"], CannedServer(.json(body)))
+        let outcome = try run(
+            ["--text", "x", "--wait", "delivered"],
+            try CannedServer(.json(body))
+        )
         #expect(outcome.status == 75)
         #expect(outcome.output.contains("sent    lane"))
-        let server = CannedServer(.json(body))
-        let receipt = try BuiltProgram("pingctl").run(["receipt", "--url", server.url, "0/1 J"])
+        let server = try CannedServer(.json(body))
+        let receipt = try TestProgram("pingctl").run(["receipt", "--url", server.url, "0/1 J"])
         #expect(server.requests[0].hasPrefix("GET /send/0%2F1%20J HTTP/1.1\r\n"))
         #expect(receipt.status == 75)
         #expect(receipt.output.contains("sent    lane"))
@@ -142,7 +144,7 @@ import Testing
 
     @Test(arguments: ["", "a b", "é", String(repeating: "k", count: 256)])
     func `a key that is none is refused before anything is sent`(key: String) throws {
-        let server = CannedServer(delivered)
+        let server = try CannedServer(delivered)
         let outcome = try run(["--text", "x", "--idempotency-key", key], server)
         #expect(outcome.status == 64)
         #expect(outcome.errors.contains("--idempotency-key must be 1 to 255 visible ASCII"))

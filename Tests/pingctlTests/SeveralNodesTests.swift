@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// Commands that follow several nodes at once, each line with the name of its node.
-@Suite(.threadPool, .whenAsked) struct SeveralNodesTests {
+@Suite(.scoped, .whenAsked) struct SeveralNodesTests {
     private let dead = "http://127.81.70.1:1"
 
-    private func urls(_ nodes: [LocalNode]) -> [String] { nodes.flatMap { ["--url", $0.url] } }
+    private func urls(_ nodes: [NodeProcess]) -> [String] { nodes.flatMap { ["--url", $0.url] } }
 
     @Test func `events of two nodes come in one stream, which goes on when one is gone`() throws {
-        let nodes = try LocalNode.cluster(2)
-        let watched = try BuiltProgram("pingctl").start(
+        let nodes = try NodeProcess.cluster(2)
+        let watched = try TestProgram("pingctl").start(
             ["events", "--after", "0", "-o", "ndjson", "--reconnect", "0s"] + urls(nodes)
         )
         for node in nodes {
@@ -29,14 +28,14 @@ import Testing
     }
 
     @Test func `held messages of several nodes are in the order of their time`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         for (from, to) in [(0, "node2"), (1, "node1"), (0, "node2")] {
             let sent = try nodes[from].ask([
                 "send", "--to", to, "--text", "to \(to)", "--wait", "delivered",
             ])
             #expect(sent.status == 0, "\(sent)")
         }
-        let pingctl = try BuiltProgram("pingctl")
+        let pingctl = try TestProgram("pingctl")
         let shown = try pingctl.run(["messages"] + urls(nodes))
         #expect(shown.status == 0)
         let rows = shown.output.split(separator: "\n")
@@ -58,8 +57,8 @@ import Testing
     }
 
     @Test func `messages of several nodes are followed, as many as asked for`() throws {
-        let nodes = try LocalNode.cluster(2)
-        let followed = try BuiltProgram("pingctl")
+        let nodes = try NodeProcess.cluster(2)
+        let followed = try TestProgram("pingctl")
             .start(["messages", "--follow", "--limit", "2"] + urls(nodes))
         #expect(try nodes[0].ask(["send", "--to", "node2", "--text", "first"]).status == 0)
         _ = try #require(followed.output.wait(for: "first"))
@@ -73,8 +72,8 @@ import Testing
     }
 
     @Test func `each of several nodes pings the others, and sums up for itself`() throws {
-        let nodes = try LocalNode.cluster(3)
-        let pingctl = try BuiltProgram("pingctl")
+        let nodes = try NodeProcess.cluster(3)
+        let pingctl = try TestProgram("pingctl")
         let both = try pingctl.run(["ping", "--count", "2", "--interval", "20ms"] + urls(nodes))
         #expect(both.status == 0, "\(both)")
         let lines = both.output.split(separator: "\n")
@@ -100,7 +99,7 @@ import Testing
 
     @Test(arguments: [["events"], ["messages"], ["messages", "--follow"]])
     func `a number of one node is none of several`(command: [String]) throws {
-        let outcome = try BuiltProgram("pingctl")
+        let outcome = try TestProgram("pingctl")
             .run(command + ["--after", "7", "--url", dead, "--url", "http://127.81.70.1:2"])
         #expect(outcome.status == 64)
         #expect(outcome.errors.contains("--after is a number of one node; give one --url"))

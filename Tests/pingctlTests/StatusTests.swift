@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import GatewayAPI
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// `pingctl status` and `pingctl doctor` against servers that say what the test wants.
-@Suite(.threadPool) struct StatusTests {
+@Suite(.scoped) struct StatusTests {
     private static let finding = FindingBody(
         code: "udp-blocked",
         severity: "error",
@@ -53,12 +52,12 @@ import Testing
         )
     }
 
-    private func run(_ words: [String], _ servers: CannedServer...) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingctl").run(words + servers.flatMap { ["--url", $0.url] })
+    private func run(_ words: [String], _ servers: CannedServer...) throws -> TestProgram.Outcome {
+        try TestProgram("pingctl").run(words + servers.flatMap { ["--url", $0.url] })
     }
 
     @Test func `the first line says that all is well, and so does the exit code`() throws {
-        let server = CannedServer(Self.status([]))
+        let server = try CannedServer(Self.status([]))
         #expect(
             try run(["status"], server)
                 == .init(
@@ -73,11 +72,11 @@ import Testing
                 )
         )
         #expect(server.requests[0].hasPrefix("GET /status HTTP/1.1"))
-        #expect(try run(["status"], CannedServer(Self.status([Self.note]))).status == 0)
+        #expect(try run(["status"], try CannedServer(Self.status([Self.note]))).status == 0)
     }
 
     @Test func `what is wrong is named with its cause, since when, and what to do`() throws {
-        let outcome = try run(["status"], CannedServer(Self.status([Self.finding, Self.note])))
+        let outcome = try run(["status"], try CannedServer(Self.status([Self.finding, Self.note])))
         #expect(outcome.status == 1)
         #expect(
             outcome.output == """
@@ -98,18 +97,20 @@ import Testing
     }
 
     @Test func `each of several nodes has its block, and one in trouble decides`() throws {
-        let (well, ill) = (CannedServer(Self.status([])), CannedServer(Self.status([Self.finding])))
+        let (well, ill) = (
+            try CannedServer(Self.status([])), try CannedServer(Self.status([Self.finding]))
+        )
         let outcome = try run(["status"], well, ill)
         #expect(outcome.status == 1)
         #expect(outcome.output.hasPrefix("\(well.url)\nall is well\n"))
         #expect(outcome.output.contains("\n\n\(ill.url)\nsomething is wrong: 1 error\n"))
-        let away = try BuiltProgram("pingctl")
+        let away = try TestProgram("pingctl")
             .run(["status", "--url", well.url, "--url", "http://127.81.70.1:1"])
         #expect(away.status == 2)
     }
 
     @Test func `an older node is asked for what it knows`() throws {
-        let older = CannedServer { _, request in
+        let older = try CannedServer { _, request in
             if request.hasPrefix("GET /self ") { return .json(Samples.node("node1")) }
             if request.hasPrefix("GET /members ") { return .json(Samples.twoMembers) }
             return .problem(404, "not-found", detail: "There is nothing at /status.")
@@ -129,11 +130,11 @@ import Testing
     }
 
     @Test func `another member is asked through the node`() throws {
-        let server = CannedServer(Self.status([]))
+        let server = try CannedServer(Self.status([]))
         #expect(try run(["--node", "web 2", "status"], server).status == 0)
         #expect(server.requests[0].hasPrefix("GET /nodes/web%202/status HTTP/1.1"))
-        let members = CannedServer(.json(Samples.twoMembers))
-        let answers = CannedServer(.json(Samples.twoMembers))
+        let members = try CannedServer(.json(Samples.twoMembers))
+        let answers = try CannedServer(.json(Samples.twoMembers))
         _ = try run(["members", "--state", "dead", "--node", "web2"], members, answers)
         // The first one that answers is enough.
         #expect(members.requests[0].hasPrefix("GET /healthz "))
@@ -143,14 +144,14 @@ import Testing
 
     @Test(arguments: [["health"], ["doctor"], ["leave", "--yes"], ["events"], ["ping"]])
     func `a command that no node hands on refuses a member`(words: [String]) throws {
-        let outcome = try BuiltProgram("pingctl").run(words + ["--node", "web2"])
+        let outcome = try TestProgram("pingctl").run(words + ["--node", "web2"])
         #expect(outcome.status == 64)
         #expect(outcome.errors.hasPrefix("pingctl: --node does not work with this command"))
     }
 
     @Test func `the doctor names findings with their evidence, and members that are silent`() throws
     {
-        let server = CannedServer(
+        let server = try CannedServer(
             Self.json(
                 DoctorBody(
                     ok: false,

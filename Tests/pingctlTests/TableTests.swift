@@ -2,12 +2,12 @@
 
 import GatewayAPI
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
-@Suite(.threadPool) struct TableTests {
+@Suite(.scoped) struct TableTests {
     @Test(arguments: [
         ("node1", 5), ("", 0), ("näh", 3), ("na\u{308}h", 3), ("節点", 4), ("ｎ", 2), ("노드", 4),
         ("🚀", 2), ("👩‍👩‍👧", 2), ("❤\u{FE0F}", 2), ("\u{200B}", 0),

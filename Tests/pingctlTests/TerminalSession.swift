@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// A program in a terminal, which tmux emulates.
@@ -12,12 +12,6 @@ final class TerminalSession {
     /// Runs tmux in the foreground: a daemon would keep the pipes open that the test waits for.
     private let server: RunningProgram
 
-    /// Without tmux and the shells the tests are skipped, unless they are required: then they fail.
-    static func has(_ program: String = "tmux") -> Bool {
-        ProcessInfo.processInfo.environment["PINGD_REQUIRE_PEERS"] == "1"
-            || FileManager.default.isExecutableFile(atPath: "/usr/bin/" + program)
-    }
-
     /// Runs `command`, words that a shell reads, with nothing but these variables.
     init(
         _ command: String,
@@ -25,28 +19,27 @@ final class TerminalSession {
         columns: Int,
         rows: Int = 24
     ) throws {
-        let path = URL(filePath: try BuiltProgram("pingctl").path).deletingLastPathComponent()
+        let path = URL(filePath: try TestProgram("pingctl").path).deletingLastPathComponent()
         let variables = [
             "PATH": path.path() + ":/usr/bin:/bin", "TERM": "screen", "LC_ALL": "C.UTF-8",
         ]
         .merging(environment) { $1 }
         let words = variables.map { "\($0.key)='\($0.value)'" }.joined(separator: " ")
         socket = "pingctl-\(UUID().uuidString.prefix(8))"
-        server = try BuiltProgram(path: Self.tmux)
+        server = try TestProgram(path: Self.tmux)
             .start(["-L", socket, "-f", "/dev/null", "-D"], environment: ["LC_ALL": "C.UTF-8"])
         // The shell stays when the program has ended, so that what it said can be looked at.
         let begin = [
             "-N", "new-session", "-d", "-s", "s", "-x", "\(columns)", "-y", "\(rows)",
             "trap : INT; env -i \(words) \(command); echo \"over $?\"; exec sleep 600",
         ]
-        for _ in 0..<500 {
-            if try ask(begin).status == 0 { return }
-            _ = poll(nil, 0, 20)
+        try server.waitUntilReady { try ask(begin).status == 0 }
+        // Unlike SIGKILL, this lets tmux end its programs and remove its socket.
+        TestScope.atEnd { [server] in
+            server.send(signal: SIGTERM)
+            _ = try? server.waitForExit()
         }
-        Issue.record("tmux does not start: \(server.errors.text)")
     }
-
-    deinit { server.send(signal: SIGTERM) }
 
     /// What is on the screen, a text for each line without the spaces at its end.
     var screen: [String] {
@@ -78,15 +71,12 @@ final class TerminalSession {
     /// Reads the screen again and again until it is as expected.
     @discardableResult
     func wait(_ what: String, until isThere: ([String]) -> Bool) throws -> [String] {
-        for _ in 0..<3_000 {
-            let lines = try screen
-            if isThere(lines) { return lines }
-            _ = poll(nil, 0, 20)
+        var lines: [String] = []
+        try eventually("\(what); on the screen is:\n\(lines.joined(separator: "\n"))") {
+            lines = try screen
+            return isThere(lines)
         }
-        Issue.record(
-            "\(what) does not come; on the screen is:\n\(try screen.joined(separator: "\n"))"
-        )
-        return try screen
+        return lines
     }
 
     @discardableResult
@@ -101,8 +91,8 @@ final class TerminalSession {
         return outcome.output
     }
 
-    private func ask(_ arguments: [String]) throws -> BuiltProgram.Outcome {
-        try BuiltProgram(path: Self.tmux)
+    private func ask(_ arguments: [String]) throws -> TestProgram.Outcome {
+        try TestProgram(path: Self.tmux)
             .run(["-L", socket] + arguments, environment: ["LC_ALL": "C.UTF-8"])
     }
 }

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What a person sees in a terminal, which becomes wider and narrower meanwhile.
-@Suite(.threadPool, .whenAsked, .enabled(if: TerminalSession.has()))
+@Suite(.scoped, .whenAsked, .enabled(if: TestRun.has("tmux")))
 struct TerminalTests {
     private func session(
         _ command: String,
-        _ node: LocalNode,
+        _ node: NodeProcess,
         columns: Int,
         _ more: [String: String] = [:]
     ) throws -> TerminalSession {
@@ -24,7 +23,7 @@ struct TerminalTests {
     @Test func `watched members are drawn anew, whatever the width, and leave nothing behind`()
         throws
     {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let terminal = try session("pingctl members --watch", nodes[0], columns: 200)
         func isWhole(_ lines: [String], alive: Int, isWide: Bool) -> Bool {
             let rows = lines.filter { !$0.isEmpty }
@@ -52,7 +51,7 @@ struct TerminalTests {
     }
 
     @Test func `states have colours, unless nobody wants them`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let green = "\u{1B}[32malive"
         let coloured = try session("pingctl members", nodes[0], columns: 80)
         try coloured.wait(for: "node2")
@@ -66,7 +65,7 @@ struct TerminalTests {
     }
 
     @Test func `events begin with the newest ones, and go on`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         for number in 1...12 {
             #expect(try nodes[1].ask(["send", "--text", "number \(number)."]).status == 0)
         }
@@ -82,7 +81,7 @@ struct TerminalTests {
     }
 
     @Test func `pings are a line each, and the summary fits`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let command = "pingctl ping --interval 50ms --url \(nodes[0].url) --url \(nodes[1].url)"
         let terminal = try session(command, nodes[0], columns: 200)
         try terminal.wait(for: "value=")
@@ -105,7 +104,7 @@ struct TerminalTests {
     }
 
     @Test func `followed messages fit the window that there is when they come`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let terminal = try session("pingctl messages --follow", nodes[1], columns: 200)
         try terminal.resize(columns: 200)
         let long = String(repeating: " long", count: 60)
@@ -138,7 +137,7 @@ struct TerminalTests {
     }
 
     @Test func `a progress bar is gone when the table comes, also from a smaller window`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let terminal = try session("pingctl bench --count 10000000", nodes[0], columns: 200)
         func isBar(_ line: String) -> Bool {
             line.hasPrefix("bench [") && line.contains("/10000000 ")
@@ -156,7 +155,7 @@ struct TerminalTests {
     }
 
     @Test func `progress is for terminals, and never on standard output`() throws {
-        let nodes = try LocalNode.cluster(2)
+        let nodes = try NodeProcess.cluster(2)
         let piped = try nodes[0].ask(["bench", "--count", "3000"])
         #expect(piped.status == 0)
         #expect(piped.errors == "")

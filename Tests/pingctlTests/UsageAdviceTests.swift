@@ -2,13 +2,13 @@
 
 import Foundation
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingctl
 
 /// A command line that cannot work gets the one that was probably meant.
-@Suite(.threadPool) struct UsageAdviceTests {
+@Suite(.scoped) struct UsageAdviceTests {
     private static func line(for typed: String) -> String? {
         let words = typed.split(separator: " ").map(String.init)
         return UsageAdvice(on: words).line?.joined(separator: " ")
@@ -97,7 +97,7 @@ import Testing
 }
 
 /// Every error says what to do next.
-@Suite(.threadPool) struct NextStepTests {
+@Suite(.scoped) struct NextStepTests {
     private static let server = GatewayURL.standard
 
     /// One of each kind.
@@ -131,7 +131,7 @@ import Testing
     }
 
     private static func text(of path: String) throws -> String {
-        let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
+        let root = Repository.root
         return try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// `--check-config`: what would be, without being it.
-@Suite(.threadPool, .unlabelled) struct CheckConfigTests {
+@Suite(.scoped, .unlabelled) struct CheckConfigTests {
     private func check(
         _ arguments: [String],
         environment: [String: String] = [:]
-    ) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingd").run(
+    ) throws -> TestProgram.Outcome {
+        try TestProgram("pingd").run(
             ["--check-config", "--name", "n"] + arguments,
             environment: environment
         )
@@ -81,7 +80,7 @@ import Testing
     }
 
     @Test func `a running node is not in the way, and nothing is started`() throws {
-        let program = try BuiltProgram("pingd")
+        let program = try TestProgram("pingd")
             .start(["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"])
         let log = try #require(program.errors.wait(for: "HTTP API is listening"))
         let address = try #require(

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What `--data-dir` names, as the built program finds it.
-@Suite(.threadPool) struct DataDirectoryTests {
+@Suite(.scoped) struct DataDirectoryTests {
     private static let node = ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"]
 
     /// A directory of a test, and a data directory in it that is not there yet.
     private final class Place {
-        let root = "/tmp/pingd-test-\(UUID().uuidString)"
+        let root = Temporary.path()
         var data: String { root + "/data" }
         var file: String { data + "/journal.sqlite" }
 
@@ -21,18 +20,14 @@ import Testing
                 withIntermediateDirectories: false
             )
         }
-
-        deinit { try? FileManager.default.removeItem(atPath: root) }
     }
 
     private func start(_ place: Place) throws -> RunningProgram {
-        let program = try BuiltProgram("pingd").start(Self.node + ["--data-dir", place.data])
-        _ = try #require(program.errors.wait(for: "HTTP API is listening"))
-        return program
+        try NodeProcess("n", ["--data-dir", place.data]).program
     }
 
     private func refused(_ directory: String) throws -> String {
-        let outcome = try BuiltProgram("pingd").run(Self.node + ["--data-dir", directory])
+        let outcome = try TestProgram("pingd").run(Self.node + ["--data-dir", directory])
         #expect(outcome.status == 78, "\(outcome.errors)")
         #expect(outcome.output == "")
         let lines = outcome.errors.split(separator: "\n")
@@ -65,7 +60,7 @@ import Testing
         #expect(
             try refused(place.data)
                 == "pingd: the data directory \(place.data) belongs to a running pingd "
-                + "(process \(first.processIdentifier)); stop that one, or name another directory "
+                + "(process \(first.pid)); stop that one, or name another directory "
                 + "(--data-dir)\n"
         )
     }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Gateway
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// What clients of the API may ask for.
-@Suite(.threadPool) struct HTTPLimitTests {
+@Suite(.scoped) struct HTTPLimitTests {
     @Test func `nothing said means what the server has by itself`() throws {
         let limits = try Settings.read().gatewaySettings.limits
         #expect(limits == GatewayLimits())

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import CLinux
 import Foundation
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// The keys of gossip: where they may stand, and what is wrong with them.
-@Suite(.threadPool) struct KeyTests {
+@Suite(.scoped) struct KeyTests {
     static let key = Data(repeating: 1, count: 16).base64EncodedString()
     static let long = Data(repeating: 2, count: 32).base64EncodedString()
 
@@ -94,7 +93,11 @@ import Testing
     }
 
     private static var hasAccessLists: Bool {
-        (try? file("")).map { grant(geteuid(), $0.path) } ?? false
+        // A condition runs before the test has a scope, and so without `Temporary`.
+        var path = Array("/tmp/pingd-test-XXXXXX".utf8CString)
+        close(mkstemp(&path))
+        defer { unlink(path) }
+        return grant(geteuid(), String(decoding: path.dropLast().map(UInt8.init), as: UTF8.self))
     }
 
     /// Lets a user read a file; `false` if the file system cannot do that.
@@ -137,7 +140,7 @@ import Testing
     }
 
     @Test func `a public address without a key is warned of`() throws {
-        let program = try BuiltProgram("pingd").start([
+        let program = try TestProgram("pingd").start([
             "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--advertise",
             "203.0.113.9:7",
         ])
@@ -149,7 +152,7 @@ import Testing
 
     @Test func `a hangup changes the keys, and the log names them without telling`() throws {
         let file = try Self.file("[\"\(Self.key)\"]")
-        let program = try BuiltProgram("pingd").start([
+        let program = try TestProgram("pingd").start([
             "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--keyring",
             file.path,
         ])

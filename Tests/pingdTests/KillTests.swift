@@ -1,97 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
+import Determinism
 import Foundation
 import GatewayAPI
 import Glibc
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 /// Nodes that keep what they take are killed, again and again, while messages go between them.
-@Suite(.threadPool, .serialized) struct KillTests {
-    private static let isLong = ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
+@Suite(.scoped, .serialized) struct KillTests {
+    private static let isLong = TestRun.isLong
     private static let kills = isLong ? 200 : 12
     private static let posters = 4
 
     /// A pingd with a data directory that can be killed and started anew where it was.
     private final class Keeper {
-        let name: String
-        let root: String
-        let others: [String]
-        private(set) var program: RunningProgram
-        /// Where it takes packets, and HTTP; the same after each start.
-        private(set) var bind: UInt16
-        private(set) var http: UInt16
+        private(set) var node: NodeProcess
 
-        init(_ name: String, join others: [String] = []) throws {
-            self.name = name
-            self.others = others
-            root = "/tmp/pingd-test-\(UUID().uuidString)"
-            try FileManager.default.createDirectory(
-                atPath: root,
-                withIntermediateDirectories: false
+        init(_ name: String, join other: Keeper? = nil) throws {
+            let join = other.map { ["--join", $0.node.address] } ?? []
+            node = try NodeProcess(
+                name,
+                ["--profile", "local", "--data-dir", Temporary.path()] + join
             )
-            (program, bind, http) = try Self.start(name, root, 0, 0, others)
         }
 
-        deinit { try? FileManager.default.removeItem(atPath: root) }
-
-        /// Ends it at once, and starts it again.
-        func kill() throws {
-            program.send(signal: SIGKILL)
-            _ = try program.waitForExit()
-            (program, bind, http) = try Self.start(name, root, bind, http, others)
-        }
-
-        func stop() throws {
-            program.send(signal: SIGTERM)
-            #expect(try program.waitForExit() == 0)
-        }
-
-        private static func start(
-            _ name: String,
-            _ root: String,
-            _ bind: UInt16,
-            _ http: UInt16,
-            _ others: [String]
-        ) throws -> (RunningProgram, UInt16, UInt16) {
-            let program = try BuiltProgram("pingd").start(
-                [
-                    "--name", name, "--bind", "127.0.0.1:\(bind)", "--http", "127.0.0.1:\(http)",
-                    "--profile", "local", "--data-dir", root + "/data",
-                ] + others.flatMap { ["--join", $0] }
-            )
-            let words = try #require(program.errors.wait(for: "HTTP API is listening"))
-            return (program, try port(after: "node is listening", words), try lastPort(words))
-        }
-
-        private static func port(after sentence: String, _ words: String) throws -> UInt16 {
-            let line = try #require(words.split(separator: "\n").last { $0.contains(sentence) })
-            let match = try #require(line.firstMatch(of: #/address=127\.0\.0\.1:(\d+)/#))
-            return try #require(UInt16(match.1))
-        }
-
-        private static func lastPort(_ words: String) throws -> UInt16 {
-            try port(after: "HTTP API is listening", words)
-        }
-
-        /// Waits until it sees the other alive.
-        func sees(_ other: String) throws {
-            for _ in 0..<6_000 {
-                let members = try? LocalRequest.ask("GET /members?state=alive", http)
-                    .decoded(MembersBody.self)
-                if members?.members.contains(where: { $0.name == other }) == true { return }
-                pause(5)
-            }
-            Issue.record("\(name) does not see \(other)")
-        }
+        func kill() throws { node = try node.restarted() }
 
         /// The texts of its inbox, in order.
         func inbox() throws -> [String] {
             var (texts, after): ([String], UInt64) = ([], 0)
             while true {
-                let page = try LocalRequest.ask("GET /messages?after=\(after)&limit=1000", http)
+                let page = try node.ask("GET /messages?after=\(after)&limit=1000")
                     .decoded(MessagesBody.self)
                 texts += page.messages.compactMap(\.text)
                 guard !page.messages.isEmpty else { return texts }
@@ -119,7 +60,8 @@ import Testing
     }
 
     /// Posts durable messages one after the other until it is over.
-    private static func post(_ log: Log, as poster: Int, to recipient: String, at port: UInt16) {
+    private static func post(_ log: Log, as poster: Int, to recipient: String, at node: NodeProcess)
+    {
         var number = 0
         while !log.state.withLock({ $0.isOver }) {
             number += 1
@@ -128,7 +70,7 @@ import Testing
                 #"{"to":"\#(recipient)","text":"\#(text)","durable":true,"wait":"delivered","#
                 + #""timeout":"2s"}"#
             do {
-                let answer = try LocalRequest.ask("POST /send", port, body: body)
+                let answer = try node.ask("POST /send", body: body)
                 log.state.withLock { state in
                     switch answer.status {
                     case 200:
@@ -148,7 +90,7 @@ import Testing
                 }
             } catch {
                 _ = log.state.withLock { $0.unknown.insert(text) }
-                pause(10)
+                pause(for: .milliseconds(10))
             }
         }
     }
@@ -157,13 +99,13 @@ import Testing
     private func whilePosting(
         _ log: Log,
         to recipient: String,
-        at port: UInt16,
+        at node: NodeProcess,
         _ body: () throws -> Void
     ) throws {
         let group = DispatchGroup()
         for poster in 1...Self.posters {
             let thread = Thread {
-                Self.post(log, as: poster, to: recipient, at: port)
+                Self.post(log, as: poster, to: recipient, at: node)
                 group.leave()
             }
             group.enter()
@@ -181,9 +123,8 @@ import Testing
         throws
     {
         let enough = log.answers + Int.random(in: 1...40, using: &chance)
-        for _ in 0..<12_000 where log.answers < enough { pause(5) }
-        #expect(log.answers >= enough, "it does not get on")
-        pause(Int32.random(in: 0...5, using: &chance))
+        try eventually("further answers") { log.answers >= enough }
+        pause(for: .milliseconds(Int.random(in: 0...5, using: &chance)))
         try keeper.kill()
     }
 
@@ -192,9 +133,9 @@ import Testing
         var state = log.state.withLock { $0 }
         for (text, id) in state.queued {
             var report: SendResultBody?
-            for _ in 0..<6_000 where report?.pending != 0 {
-                report = try LocalRequest.ask("GET /send/\(id)", sender.http).decoded()
-                if report?.pending != 0 { pause(10) }
+            try eventually("\(text) to be settled") {
+                report = try sender.node.ask("GET /send/\(id)").decoded()
+                return report?.pending == 0
             }
             switch report?.results.first?.status {
             case "delivered": state.delivered.insert(text)
@@ -225,36 +166,33 @@ import Testing
 
     @Test func `a receiver that is killed has each delivered message once`() throws {
         let sender = try Keeper("sender")
-        let receiver = try Keeper("receiver", join: ["127.0.0.1:\(sender.bind)"])
-        try sender.sees("receiver")
+        let receiver = try Keeper("receiver", join: sender)
+        try sender.node.wait(forMembers: 2)
         let log = Log()
-        var chance = SystemRandomNumberGenerator()
-        try whilePosting(log, to: "receiver", at: sender.http) {
+        var chance = SplitMix64(seed: 1)
+        try whilePosting(log, to: "receiver", at: sender.node) {
             for _ in 0..<Self.kills { try kill(receiver, log, &chance) }
         }
         try check(log, from: sender, in: receiver)
-        try sender.stop()
-        try receiver.stop()
+        try sender.node.stop()
+        try receiver.node.stop()
     }
 
     @Test func `a sender that is killed brings what it has taken, each message once`() throws {
         let receiver = try Keeper("receiver")
-        let sender = try Keeper("sender", join: ["127.0.0.1:\(receiver.bind)"])
-        try sender.sees("receiver")
+        let sender = try Keeper("sender", join: receiver)
+        try sender.node.wait(forMembers: 2)
         let log = Log()
-        var chance = SystemRandomNumberGenerator()
-        try whilePosting(log, to: "receiver", at: sender.http) {
+        var chance = SplitMix64(seed: 1)
+        try whilePosting(log, to: "receiver", at: sender.node) {
             for _ in 0..<Self.kills {
                 try kill(sender, log, &chance)
                 // Before that it knows nobody to whom it could send.
-                try sender.sees("receiver")
+                try sender.node.wait(forMembers: 2)
             }
         }
         try check(log, from: sender, in: receiver)
-        try sender.stop()
-        try receiver.stop()
+        try sender.node.stop()
+        try receiver.node.stop()
     }
 }
-
-/// Between two looks at something that nobody tells of, in milliseconds.
-private func pause(_ milliseconds: Int32) { _ = poll(nil, 0, milliseconds) }

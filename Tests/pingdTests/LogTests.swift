@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Logging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
-@Suite(.threadPool) struct LogTests {
+@Suite(.scoped) struct LogTests {
     private func line(
         _ message: String,
         _ fields: [(key: String, value: Logger.MetadataValue)] = [],
@@ -70,7 +69,7 @@ import Testing
     }
 }
 
-@Suite(.threadPool) struct LineWriterTests {
+@Suite(.scoped) struct LineWriterTests {
     /// What a writer reported.
     private final class Losses: Sendable {
         private let list = Mutex<[LineWriter.Loss]>([])

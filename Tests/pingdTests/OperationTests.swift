@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What an operator asks of the built program over HTTP.
-@Suite(.threadPool) struct OperationTests {
+@Suite(.scoped) struct OperationTests {
     private struct Keys: Decodable {
         struct Key: Decodable {
             let id: String
@@ -20,17 +19,12 @@ import Testing
     /// A node on free ports, whose API listens already.
     private func start(_ arguments: [String] = []) throws -> (program: RunningProgram, url: String)
     {
-        let program = try BuiltProgram("pingd").start(
-            ["--name", "node1", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"] + arguments
-        )
-        let log = try #require(program.errors.wait(for: "HTTP API is listening"))
-        let line = try #require(log.split(separator: "\n").first { $0.contains("HTTP API") })
-        let address = try #require(line.split(separator: " ").first { $0.hasPrefix("address=") })
-        return (program, "http://\(address.dropFirst(8))")
+        let node = try NodeProcess("node1", arguments)
+        return (node.program, node.url)
     }
 
     private func ask(_ arguments: [String]) throws -> String {
-        try BuiltProgram(path: "/usr/bin/curl").run(["--silent", "--max-time", "20"] + arguments)
+        try TestProgram(path: "/usr/bin/curl").run(["--silent", "--max-time", "20"] + arguments)
             .output
     }
 
@@ -43,31 +37,27 @@ import Testing
 
     @Test func `a leave ends streams in order and answers whoever waits`() throws {
         let (program, url) = try start()
-        let curl = BuiltProgram(path: "/usr/bin/curl")
+        let curl = TestProgram(path: "/usr/bin/curl")
         let quiet = ["--silent", "--show-error", "--max-time", "60"]
         let events = try curl.start(quiet + ["--no-buffer", "\(url)/events?after=0"])
         #expect(events.output.wait(for: "event: member-join") != nil)
         let messages = try curl.start(quiet + ["\(url)/messages?wait=5m"])
         let later = try curl.start(quiet + ["\(url)/members?after=9007199254740991&wait=5m"])
-        var parked = ""
-        while !parked.contains("\"http-parked\":2") { parked = try ask(["\(url)/self"]) }
+        try eventually { try ask(["\(url)/self"]).contains("\"http-parked\":2") }
         #expect(try ask(["--request", "POST", "\(url)/leave"]).contains("\"left\":true"))
-        #expect(try program.waitForExit(within: 30) == 0)
+        #expect(try program.waitForExit(within: .seconds(30)) == 0)
         for (client, words) in [
             (events, "event: member-leave"), (messages, "\"messages\":[]"),
             (later, "\"members\":["),
         ] {
             // 0: the answer was whole.
-            #expect(try client.waitForExit(within: 30) == 0, "\(client.errors.text)")
+            #expect(try client.waitForExit(within: .seconds(30)) == 0, "\(client.errors.text)")
             #expect(client.output.waitForEnd().contains(words), "\(client.output.text)")
         }
     }
 
     @Test func `keys that were changed over HTTP are there after a restart`() throws {
-        let folder = FileManager.default.temporaryDirectory
-            .appendingPathComponent("pingd-keys-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
+        let folder = try Temporary.folder()
         let file = folder.appendingPathComponent("ring").path
         let first = Data(repeating: 1, count: 32).base64EncodedString()
         let second = Data(repeating: 2, count: 32).base64EncodedString()

@@ -2,13 +2,13 @@
 
 import Gateway
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// Flags beat the environment, which beats the file, which beats the defaults.
-@Suite(.threadPool) struct PrecedenceTests {
+@Suite(.scoped) struct PrecedenceTests {
     @Test func `nothing said means the defaults`() throws {
         let configuration = try Settings.read()
         #expect(configuration.differences(from: Configuration(name: "machine")).map(\.name) == [])

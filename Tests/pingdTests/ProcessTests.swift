@@ -1,34 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import GatewayAPI
 import Glibc
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Terminal
 @testable import pingd
 
 /// What supervisors, containers and machines that have just booted do to the process.
-@Suite(.threadPool) struct ProcessTests {
+@Suite(.scoped) struct ProcessTests {
     private static let node = ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"]
 
     /// A pipe in the place of a file, which keeps whoever reads it waiting.
     private final class SilentFile {
-        let path = "/tmp/pingd-test-\(UUID().uuidString)"
+        let path = Temporary.path()
         private var writer: Int32 = -1
 
         init() { mkfifo(path, 0o600) }
 
         /// Returns when somebody reads the file.
         func waitForReader() throws {
-            for _ in 0..<12_000 where writer < 0 {
+            try eventually("a reader of \(path)") {
                 // Refused as long as there is no reader.
                 writer = open(path, O_WRONLY | O_NONBLOCK)
-                if writer < 0 { poll(nil, 0, 5) }
+                return writer >= 0
             }
-            try #require(writer >= 0, "nobody reads \(path)")
         }
 
         deinit {
@@ -45,7 +43,7 @@ import Testing
     )
     func `a signal ends a start that waits for a file`(options: [String], status: Int32) throws {
         let file = SilentFile()
-        let program = try BuiltProgram("pingd").start(Self.node + options + [file.path])
+        let program = try TestProgram("pingd").start(Self.node + options + [file.path])
         try file.waitForReader()
         program.send(signal: SIGTERM)
         #expect(try program.waitForExit() == status)
@@ -54,7 +52,7 @@ import Testing
 
     @Test func `a node leaves in order while a reload waits for a file`() throws {
         let settings = try TemporaryFile("log-level: info\n")
-        let program = try BuiltProgram("pingd").start(Self.node + ["--config", settings.path])
+        let program = try TestProgram("pingd").start(Self.node + ["--config", settings.path])
         #expect(program.errors.wait(for: "HTTP API is listening") != nil)
         let file = SilentFile()
         #expect(rename(file.path, settings.path) == 0)
@@ -69,10 +67,10 @@ import Testing
     @Test(arguments: [false, true])
     func `only a node with a key has OpenSSL in its memory`(hasKey: Bool) throws {
         let key = hasKey ? ["--key", KeyTests.key] : []
-        let program = try BuiltProgram("pingd").start(Self.node + key)
+        let program = try TestProgram("pingd").start(Self.node + key)
         #expect(program.errors.wait(for: "HTTP API is listening") != nil)
         // `String(contentsOfFile:)` ends after the first 4 KiB of such a file.
-        let maps = URL(filePath: "/proc/\(program.processIdentifier)/maps")
+        let maps = URL(filePath: "/proc/\(program.pid)/maps")
         let memory = try FileHandle(forReadingFrom: maps).readToEnd() ?? Data()
         #expect((memory.firstRange(of: Data("libcrypto.so.3".utf8)) != nil) == hasKey)
         program.send(signal: SIGTERM)
@@ -93,8 +91,8 @@ import Testing
     }
 
     @Test func `an answer that cannot be written is a failure`() throws {
-        let pingd = try BuiltProgram("pingd").path
-        let outcome = try BuiltProgram(path: "/bin/sh")
+        let pingd = try TestProgram("pingd").path
+        let outcome = try TestProgram(path: "/bin/sh")
             .run(["-c", "exec \"$0\" --version > /dev/full", pingd])
         #expect(outcome.status == 71)
         #expect(
@@ -110,8 +108,8 @@ import Testing
 
     @Test(arguments: ["pingd", "pingctl"])
     func `an argument that is not UTF-8 is refused`(program: String) throws {
-        let path = try BuiltProgram(program).path
-        let outcome = try BuiltProgram(path: "/bin/sh")
+        let path = try TestProgram(program).path
+        let outcome = try TestProgram(path: "/bin/sh")
             .run(["-c", "exec \"$0\" --config \"$(printf 'caf\\351.yaml')\"", path])
         #expect(outcome.status == 64)
         #expect(
@@ -119,11 +117,11 @@ import Testing
         )
     }
 
-    @Test(.enabled(if: FullDiskTests.hasMounts), arguments: ["pingd", "pingctl"])
+    @Test(.whenAsked, .enabled(if: TestRun.hasNamespaces), arguments: ["pingd", "pingctl"])
     func `a program without /proc has its arguments`(program: String) throws {
-        let path = try BuiltProgram(program).path
+        let path = try TestProgram(program).path
         let script = "mount --make-rprivate / && umount --lazy /proc && exec \"$0\" --version"
-        let outcome = try BuiltProgram(path: "/usr/bin/unshare").run(
+        let outcome = try TestProgram(path: "/usr/bin/unshare").run(
             ["--mount", "sh", "-c", script, path],
             environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
         )
@@ -132,11 +130,11 @@ import Testing
         #expect(outcome.status == 0 || outcome.errors.contains("LeakSanitizer has encountered"))
     }
 
-    @Test(.enabled(if: FullDiskTests.hasMounts))
+    @Test(.whenAsked, .enabled(if: TestRun.hasNamespaces))
     func `a node without /proc warns that it can crash`() throws {
         let script = "mount --make-rprivate / && umount --lazy /proc && exec \"$0\" \"$@\""
-        let program = try BuiltProgram(path: "/usr/bin/unshare").start(
-            ["--mount", "sh", "-c", script, BuiltProgram("pingd").path] + Self.node,
+        let program = try TestProgram(path: "/usr/bin/unshare").start(
+            ["--mount", "sh", "-c", script, TestProgram("pingd").path] + Self.node,
             environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
         )
         #expect(program.errors.wait(for: "pingd: /proc is not mounted, so pingd can crash") != nil)
@@ -146,7 +144,7 @@ import Testing
 
     @Test(.whenAsked, arguments: ["--bind", "--http"])
     func `an address that never comes is exit code 78`(option: String) throws {
-        let outcome = try BuiltProgram("pingd")
+        let outcome = try TestProgram("pingd")
             .run(Self.node + ["--http-insecure", option, "203.0.113.9:0"])
         #expect(outcome.status == 78)
         let lines = outcome.errors.split(separator: "\n")
@@ -155,18 +153,18 @@ import Testing
         #expect(lines.last?.hasSuffix("(\(option))") == true)
     }
 
-    @Test(.whenAsked, .enabled(if: FullDiskTests.hasMounts))
+    @Test(.whenAsked, .enabled(if: TestRun.hasNamespaces))
     func `an address that comes after the start is listened on`() throws {
-        let pingd = try BuiltProgram("pingd").path
+        let pingd = try TestProgram("pingd").path
         let environment = ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
-        let program = try BuiltProgram(path: "/usr/bin/unshare").start(
+        let program = try TestProgram(path: "/usr/bin/unshare").start(
             ["--net", "sh", "-c", "ip link set lo up && exec \"$0\" \"$@\"", pingd, "--name", "n"]
                 + ["--bind", "192.0.2.7:0", "--http", "192.0.2.7:0", "--http-insecure"],
             environment: environment
         )
         #expect(program.errors.wait(for: "waiting for an address of this machine") != nil)
-        let addition = try BuiltProgram(path: "/usr/bin/nsenter").run(
-            ["--target", "\(program.processIdentifier)", "--net"]
+        let addition = try TestProgram(path: "/usr/bin/nsenter").run(
+            ["--target", "\(program.pid)", "--net"]
                 + ["ip", "address", "add", "192.0.2.7/32", "dev", "lo"],
             environment: environment
         )
@@ -178,22 +176,17 @@ import Testing
 
     // MARK: - Process 1
 
-    @Test(.enabled(if: FullDiskTests.hasMounts))
+    @Test(.whenAsked, .enabled(if: TestRun.hasNamespaces))
     func `process 1 of a container removes what others leave behind, and ends on SIGTERM`() throws {
-        let pingd = try BuiltProgram("pingd").path
-        let container = try BuiltProgram(path: "/usr/bin/unshare").start(
+        let pingd = try TestProgram("pingd").path
+        let container = try TestProgram(path: "/usr/bin/unshare").start(
             ["--pid", "--fork", "sh", "-c", "(sleep 0.5 &); exec \"$0\" \"$@\"", pingd] + Self.node,
             environment: ["PATH": "/usr/bin:/bin"]
         )
         #expect(container.errors.wait(for: "HTTP API is listening") != nil)
-        let first = try #require(try Self.children(of: container.processIdentifier).first)
+        let first = try #require(try Self.children(of: container.pid).first)
         // The orphan is a child until it has ended and was removed.
-        var orphans = try Self.children(of: first)
-        for _ in 0..<6_000 where !orphans.isEmpty {
-            poll(nil, 0, 5)
-            orphans = try Self.children(of: first)
-        }
-        #expect(orphans == [])
+        try eventually("the orphan to be removed") { try Self.children(of: first).isEmpty }
         kill(first, SIGTERM)
         #expect(try container.waitForExit() == 0)
     }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// What is said to the other members, and what is taken from them.
-@Suite(.threadPool) struct ProtocolTests {
+@Suite(.scoped) struct ProtocolTests {
     private static let serf = Member.Versions(min: 2, max: 5, current: 4)
 
     @Test func `--serf stands for the delegate versions of Serf`() throws {

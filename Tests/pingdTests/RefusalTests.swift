@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// Every bad value: where it stands, what is wrong, what to write instead.
-@Suite(.threadPool) struct RefusalTests {
+@Suite(.scoped) struct RefusalTests {
     @Test(arguments: [
         (["--foo"], "unknown option '--foo'. Did you mean '--join'? (see pingd --help)"),
         (["extra"], "unexpected argument 'extra' (see pingd --help)"),

@@ -1,26 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What SIGHUP changes in a running daemon.
-@Suite(.threadPool) struct ReloadTests {
+@Suite(.scoped) struct ReloadTests {
     private struct Node {
         let program: RunningProgram
         let address: String
         let file: TemporaryFile
 
-        init(_ settings: String) throws {
+        init(_ settings: String, httpPort: UInt16 = TestPort.next()) throws {
             file = try TemporaryFile(settings)
-            program = try BuiltProgram("pingd").start([
-                "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
-                "--config", file.path,
-            ])
-            let log = try #require(program.errors.wait(for: "HTTP API is listening"))
-            let match = log.firstMatch(of: #/HTTP API is listening address=(127\.0\.0\.1:\d+)/#)
-            address = String(try #require(match).1)
+            let node = try NodeProcess("n", ["--config", file.path], httpPort: httpPort)
+            (program, address) = (node.program, node.httpAddress)
         }
 
         /// Writes the file anew, and waits for these words.
@@ -31,7 +25,7 @@ import Testing
         }
 
         func ask(_ path: String, _ arguments: [String] = []) throws -> String {
-            try BuiltProgram(path: "/usr/bin/curl").run(
+            try TestProgram(path: "/usr/bin/curl").run(
                 ["--silent", "--write-out", " %{http_code}"] + arguments
                     + ["http://\(address)\(path)"]
             ).output
@@ -103,7 +97,8 @@ import Testing
     }
 
     @Test func `tags without room for the address beside them change nothing`() throws {
-        let node = try Node("http-allow: read\nmeta: {zone: a}\n")
+        // With port 0, only the running node knows how long its address is.
+        let node = try Node("http-allow: read\nmeta: {zone: a}\n", httpPort: 0)
         let long = String(repeating: "x", count: 480)
         let log = try node.reload(
             "http-allow: [read, operate]\nmeta: {zone: \(long)}\n",
@@ -191,8 +186,7 @@ import Testing
     }
 
     @Test func `a keyring that was deleted does not bring back the first key`() throws {
-        let path = "/tmp/pingd-test-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: path) }
+        let path = Temporary.path()
         let node = try Node("key: \(KeyTests.key)\nkeyring: \(path)\n")
         try "[\"\(KeyTests.long)\"]".write(toFile: path, atomically: false, encoding: .utf8)
         node.program.send(signal: SIGHUP)

@@ -3,13 +3,13 @@
 import Foundation
 import Gateway
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// Files as editors, shells and people leave them.
-@Suite(.threadPool) struct SavedFileTests {
+@Suite(.scoped) struct SavedFileTests {
     /// The same text as different programs save it.
     private static func forms(_ text: String) -> [[UInt8]] {
         let windows = text.replacingOccurrences(of: "\n", with: "\r\n")
@@ -174,7 +174,7 @@ import Testing
 }
 
 /// Variables that begin like those of settings.
-@Suite(.threadPool) struct MistypedVariableTests {
+@Suite(.scoped) struct MistypedVariableTests {
     private func meant(_ name: String, _ value: String = "x") throws -> String? {
         try Settings.read(environment: [name: value]).given.mistypedVariables.first?.meant
     }

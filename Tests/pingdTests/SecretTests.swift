@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Gateway
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// Tokens and keys never reach what others read.
-@Suite(.threadPool) struct SecretTests {
+@Suite(.scoped) struct SecretTests {
     private static let tokens = ["t0ken-0ne-aaaa", "t0ken-tw0-bbbb", "t0ken-wr0ng-cccc"]
     private static let keys = [[UInt8](0x41...0x60), [UInt8](0x61...0x80), [UInt8](0x21...0x40)]
 
@@ -25,7 +24,7 @@ import Testing
     }
 
     private func ask(_ address: String, _ token: String) throws -> String {
-        try BuiltProgram(path: "/usr/bin/curl").run([
+        try TestProgram(path: "/usr/bin/curl").run([
             "--silent", "--output", "/dev/null", "--write-out", "%{http_code}",
             "--header", "Authorization: Bearer \(token)",
             "http://\(address)/members?token=\(token)&x=1",
@@ -39,23 +38,22 @@ import Testing
         let token = try TemporaryFile(Self.tokens[0])
         let keyring = try TemporaryFile("[\"\(Self.base64[0])\"]")
         try keyring.setMode(0o600)
-        let program = try BuiltProgram("pingd").start([
-            "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
-            "--log-level", "trace", "--log-format", format, "--key", Self.base64[2],
-            "--keyring", keyring.path, "--http-token-file", token.path,
-        ])
-        let log = try #require(program.errors.wait(for: "HTTP API is listening"))
-        let pattern = #/address"?[=:]"?(127\.0\.0\.1:\d+)/#
-        let listening = try #require(log.range(of: "HTTP API is listening"))
-        let address = try #require(log[listening.upperBound...].firstMatch(of: pattern)).1
-        #expect(try ask(String(address), Self.tokens[0]) == "400")
-        #expect(try ask(String(address), Self.tokens[2]) == "401")
+        let node = try NodeProcess(
+            "n",
+            [
+                "--log-level", "trace", "--log-format", format, "--key", Self.base64[2],
+                "--keyring", keyring.path, "--http-token-file", token.path,
+            ]
+        )
+        let (program, address) = (node.program, node.httpAddress)
+        #expect(try ask(address, Self.tokens[0]) == "400")
+        #expect(try ask(address, Self.tokens[2]) == "401")
         try write(Self.tokens[1], token.path)
         try write("[\"\(Self.base64[1])\", \"\(Self.base64[0])\"]", keyring.path)
         program.send(signal: SIGHUP)
         #expect(program.errors.wait(for: "http-token-file") != nil)
-        #expect(try ask(String(address), Self.tokens[1]) == "400")
-        #expect(try ask(String(address), Self.tokens[0]) == "401")
+        #expect(try ask(address, Self.tokens[1]) == "400")
+        #expect(try ask(address, Self.tokens[0]) == "401")
         try write(Self.tokens[1] + " nonsense", token.path)
         program.send(signal: SIGHUP)
         #expect(program.errors.wait(for: "nothing was reloaded") != nil)
@@ -63,7 +61,7 @@ import Testing
         try write("[\"\(Self.base64[1])!\"]", keyring.path)
         program.send(signal: SIGHUP)
         #expect(program.errors.wait(for: "is not base64") != nil)
-        #expect(try ask(String(address), Self.tokens[1]) == "400")
+        #expect(try ask(address, Self.tokens[1]) == "400")
         program.send(signal: SIGTERM)
         let status = try program.waitForExit()
         let all = program.errors.waitForEnd() + program.output.waitForEnd()
@@ -85,7 +83,7 @@ import Testing
             ["--check-config", "--keyring", keyring.path, "--config", file.path],
         ]
         for arguments in commands {
-            let outcome = try BuiltProgram("pingd").run(
+            let outcome = try TestProgram("pingd").run(
                 ["--name", "n", "--http", "0.0.0.0:1"] + arguments
             )
             #expect(outcome.status != 0 || arguments[0] == "--check-config")
@@ -101,7 +99,7 @@ import Testing
 }
 
 /// The file with the secrets of the HTTP API.
-@Suite(.threadPool) struct TokenFileTests {
+@Suite(.scoped) struct TokenFileTests {
     private func read(_ text: String) throws -> [BearerToken] {
         let file = try TemporaryFile(text)
         return try withExtendedLifetime(file) { try TokenFile.read(path: file.path).tokens }
@@ -170,8 +168,8 @@ import Testing
 }
 
 /// A keyring that pingd makes: whole or not at all, and for nobody else.
-@Suite(.threadPool) final class KeyringFileTests {
-    private let directory = "/tmp/pingd-test-\(UUID().uuidString)"
+@Suite(.scoped) final class KeyringFileTests {
+    private let directory = Temporary.path()
     private let keys = [[UInt8](repeating: 2, count: 32), [UInt8](repeating: 1, count: 16)]
     private var path: String { directory + "/ring" }
 
@@ -181,8 +179,6 @@ import Testing
             withIntermediateDirectories: false
         )
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: directory) }
 
     private var names: [String] {
         get throws { try FileManager.default.contentsOfDirectory(atPath: directory).sorted() }
@@ -240,12 +236,12 @@ import Testing
         // instead of the process.
         let command = """
             trap '' XFSZ; mkfifo \(pipe)
-            \(try BuiltProgram("pingd").path) --name n --bind 127.0.0.1:0 --config \(pipe) \
+            \(try TestProgram("pingd").path) --name n --bind 127.0.0.1:0 --config \(pipe) \
             --http 127.0.0.1:0 --key \(KeyTests.key) --keyring \(path) &
             exec 3>\(pipe); prlimit --pid $! --fsize=0 >&2; exec 3>&-
             wait $!
             """
-        let outcome = try BuiltProgram(path: "/bin/sh").run(["-c", command])
+        let outcome = try TestProgram(path: "/bin/sh").run(["-c", command])
         #expect(outcome.status == 78)
         #expect(outcome.errors == "pingd: cannot write \(path): file too large (--keyring)\n")
         #expect(try names == ["settings"])
@@ -259,7 +255,7 @@ import Testing
         // Reading alone changes nothing: a reload reads too.
         #expect(try names == [])
 
-        let program = try BuiltProgram("pingd").start(
+        let program = try TestProgram("pingd").start(
             ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"] + flags
         )
         #expect(program.errors.wait(for: "HTTP API is listening") != nil)

@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Glibc
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// As a service of systemd: what it is told, and the sockets that it passes.
-@Suite(.threadPool) struct ServiceTests {
+@Suite(.scoped) struct ServiceTests {
     private static let loopback = ["--name", "n", "--bind", "127.0.0.1:0"]
 
     @Test(arguments: [false, true])
     func `the service manager is told of start, reload and end`(isAbstract: Bool) throws {
         let manager = try NotifySocket(abstract: isAbstract)
-        let program = try BuiltProgram("pingd").start(
+        let program = try TestProgram("pingd").start(
             Self.loopback + ["--http", "127.0.0.1:0"],
             environment: ["NOTIFY_SOCKET": manager.address]
         )
@@ -37,7 +36,7 @@ import Testing
 
     @Test func `the watchdog is fed while all threads turn`() throws {
         let manager = try NotifySocket(abstract: false)
-        let program = try BuiltProgram("pingd").start(
+        let program = try TestProgram("pingd").start(
             Self.loopback + ["--http", "127.0.0.1:0", "--http-threads", "3"],
             environment: ["NOTIFY_SOCKET": manager.address, "WATCHDOG_USEC": "20000"]
         )
@@ -100,22 +99,22 @@ import Testing
 
     /// Starts it as systemd would, with the listener as descriptor 3.
     private func start(
-        passing listener: Listener,
+        passing listener: TestSocket,
         names: String?,
         _ arguments: [String]
     ) throws -> RunningProgram {
-        let pingd = try BuiltProgram("pingd").path
+        let pingd = try TestProgram("pingd").path
         let script =
             "export LISTEN_PID=$$ LISTEN_FDS=1; exec 3<&0 </dev/null; exec \"$0\" \"$@\""
-        return try BuiltProgram(path: "/bin/sh").start(
+        return try TestProgram(path: "/bin/sh").start(
             ["-c", script, pingd] + Self.loopback + arguments,
             environment: names.map { ["LISTEN_FDNAMES": $0] } ?? [:],
-            standardInput: FileHandle(fileDescriptor: listener.descriptor)
+            input: .descriptor(listener.descriptor)
         )
     }
 
     private func status(_ port: UInt16) throws -> String {
-        try BuiltProgram(path: "/usr/bin/curl").run([
+        try TestProgram(path: "/usr/bin/curl").run([
             "--silent", "--output", "/dev/null", "--write-out", "%{http_code}",
             "http://127.0.0.1:\(port)/members",
         ]).output
@@ -131,7 +130,7 @@ import Testing
         arguments: [String],
         threads: String
     ) throws {
-        let listener = try Listener()
+        let listener = try TestSocket(listeningAt: TestPort.address())
         let all = arguments + ["--http-threads", threads]
         let program = try start(passing: listener, names: names, all)
         let log = try #require(program.errors.wait(for: "HTTP API is listening"))
@@ -144,7 +143,7 @@ import Testing
     }
 
     @Test func `a socket that is not wanted is pointed out`() throws {
-        let listener = try Listener()
+        let listener = try TestSocket(listeningAt: TestPort.address())
         let program = try start(passing: listener, names: "http", ["--http", "127.0.0.1:0"])
         #expect(program.errors.wait(for: "no setting uses a socket that systemd passed") != nil)
         program.send(signal: SIGTERM)
@@ -152,7 +151,7 @@ import Testing
     }
 
     @Test func `a name that no passed socket has is one sentence`() throws {
-        let outcome = try BuiltProgram("pingd").run(Self.loopback + ["--http", "fd:web"])
+        let outcome = try TestProgram("pingd").run(Self.loopback + ["--http", "fd:web"])
         #expect(outcome.status == 78)
         #expect(
             outcome.errors
@@ -184,80 +183,32 @@ import Testing
             try twins.socket(named: "http")
         }
     }
+}
 
-    /// A socket that listens on loopback, as a service manager would have opened it.
-    private final class Listener {
-        let descriptor: Int32
-        let port: UInt16
-
-        init() throws {
-            descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-            var address = sockaddr_in()
-            address.sin_family = sa_family_t(AF_INET)
-            address.sin_addr.s_addr = in_addr_t(0x7F00_0001).bigEndian
-            var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-            let descriptor = descriptor
-            let status = withUnsafeMutablePointer(to: &address) {
-                $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    bind(descriptor, $0, length) + listen(descriptor, 64)
-                        + getsockname(descriptor, $0, &length)
-                }
-            }
-            try #require(status == 0)
-            port = UInt16(bigEndian: address.sin_port)
-        }
-
-        var isListening: Bool {
-            var value: Int32 = 0
-            var length = socklen_t(MemoryLayout<Int32>.size)
-            return getsockopt(descriptor, SOL_SOCKET, SO_ACCEPTCONN, &value, &length) == 0
-                && value == 1
-        }
-
-        deinit { close(descriptor) }
+extension TestSocket {
+    fileprivate var isListening: Bool {
+        var value: Int32 = 0
+        var length = socklen_t(MemoryLayout<Int32>.size)
+        return getsockopt(descriptor, SOL_SOCKET, SO_ACCEPTCONN, &value, &length) == 0 && value == 1
     }
 }
 
 /// The receiving end of a service manager's notifications.
 final class NotifySocket {
-    struct Failure: Error { let what: String }
-
     /// For `NOTIFY_SOCKET`.
     let address: String
-    private let descriptor: Int32
+    private let socket: TestSocket
 
     init(abstract isAbstract: Bool) throws {
-        let name = "/tmp/pingd-notify-\(UUID().uuidString)"
+        let name = Temporary.path()
         address = isAbstract ? "@" + name.dropFirst() : name
-        descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        var patience = timeval(tv_sec: 20, tv_usec: 0)
-        let size = socklen_t(MemoryLayout<timeval>.size)
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, size)
-        var bound = sockaddr_un()
-        bound.sun_family = sa_family_t(AF_UNIX)
-        var bytes = Array(address.utf8)
-        if isAbstract { bytes[0] = 0 }
-        withUnsafeMutableBytes(of: &bound.sun_path) { $0.copyBytes(from: bytes) }
-        let length = 2 + bytes.count + (isAbstract ? 0 : 1)
-        let status = withUnsafePointer(to: &bound) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, socklen_t(length))
-            }
-        }
-        guard status == 0 else { throw Failure(what: "bind: \(errno)") }
-    }
-
-    deinit {
-        close(descriptor)
-        if address.hasPrefix("/") { unlink(address) }
+        socket = try TestSocket(SOCK_DGRAM, boundTo: "unix:" + address)
+        socket.setTimeout(.waitLimit)
     }
 
     /// The next datagram's lines.
     func next() throws -> [String] {
-        var buffer = [UInt8](repeating: 0, count: 4_096)
-        let count = uninterrupted { recv(descriptor, &buffer, buffer.count, 0) }
-        guard count >= 0 else { throw Failure(what: "nothing within 20 s: \(errno)") }
-        return String(decoding: buffer[..<count], as: UTF8.self).components(separatedBy: "\n")
+        String(decoding: try socket.receive(), as: UTF8.self).components(separatedBy: "\n")
     }
 
     /// The next datagram that has such a line, others passed over.
@@ -266,6 +217,6 @@ final class NotifySocket {
             let lines = try next()
             if lines.contains(line) { return lines }
         }
-        throw Failure(what: "a thousand others instead of \(line)")
+        throw TestFailure("a thousand others instead of \(line)")
     }
 }

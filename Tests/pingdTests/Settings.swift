@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 @testable import pingd
 
@@ -74,9 +75,9 @@ enum Settings {
     struct NotARun: Error {}
 }
 
-/// A file with a text, gone when nobody holds it.
+/// A file with a text, gone when the test ends.
 final class TemporaryFile {
-    let path = "/tmp/pingd-test-\(UUID().uuidString)"
+    let path = Temporary.path()
 
     init(_ text: String) throws {
         try text.write(toFile: path, atomically: true, encoding: .utf8)
@@ -87,6 +88,4 @@ final class TemporaryFile {
     func setMode(_ mode: Int) throws {
         try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
 }

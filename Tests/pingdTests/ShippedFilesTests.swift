@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// What is installed beside the program fits the program.
-@Suite(.threadPool) struct ShippedFilesTests {
-    private static let packaging = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().appendingPathComponent("../../scripts/packaging").standardized
+@Suite(.scoped) struct ShippedFilesTests {
+    private static let packaging = Repository.file("scripts/packaging")
     private static let settings = packaging.appending(path: "pingd.yaml").path()
 
     private static func lines(of file: String) throws -> [Substring] {
@@ -16,8 +14,8 @@ import Testing
             .split(separator: "\n")
     }
 
-    private static func check(_ arguments: [String]) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingd").run(arguments + ["--check-config"])
+    private static func check(_ arguments: [String]) throws -> TestProgram.Outcome {
+        try TestProgram("pingd").run(arguments + ["--check-config"])
     }
 
     @Test func `the unit starts the program with what it takes`() throws {
@@ -68,13 +66,12 @@ import Testing
 }
 
 /// The page of settings says what the program does.
-@Suite(.threadPool) struct SettingsPageTests {
+@Suite(.scoped) struct SettingsPageTests {
     @Test func `the page of settings is what pingd says of itself`() throws {
-        let root = URL(fileURLWithPath: #filePath)
-            .deletingLastPathComponent().appendingPathComponent("../..").standardized
-        let script = BuiltProgram(path: root.appending(path: "scripts/settings-page").path())
+        let root = Repository.root
+        let script = TestProgram(path: root.appending(path: "scripts/settings-page").path())
         let outcome = try script.run(
-            ["--check", "--program", try BuiltProgram("pingd").path],
+            ["--check", "--program", try TestProgram("pingd").path],
             environment: ["PATH": "/usr/bin:/bin"]
         )
         #expect(outcome.status == 0, "\(outcome.errors)")

@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import Reactor
-import TestThreads
+import TestSupport
 import Testing
 
 /// `--check-config` finds what would end a start on this machine.
-@Suite(.threadPool) final class StartCheckTests {
-    private let folder = "/tmp/pingd-test-\(UUID().uuidString)"
+@Suite(.scoped) final class StartCheckTests {
+    private let folder = Temporary.path()
 
     init() throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
     }
 
-    deinit { try? FileManager.default.removeItem(atPath: folder) }
-
-    private func check(_ arguments: String...) throws -> BuiltProgram.Outcome {
-        try BuiltProgram("pingd").run(
+    private func check(_ arguments: String...) throws -> TestProgram.Outcome {
+        try TestProgram("pingd").run(
             ["--name", "n", "--check-config"] + arguments,
             environment: ["PINGD_BIND": "127.0.0.1:0", "PINGD_HTTP": "127.0.0.1:0"]
         )
@@ -73,7 +70,7 @@ import Testing
         throws
     {
         let data = folder + "/data"
-        let program = try BuiltProgram("pingd").start(
+        let program = try TestProgram("pingd").start(
             ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data-dir", data],
             environment: ["PINGD_HTPP": "x"]
         )
@@ -94,7 +91,7 @@ import Testing
     }
 
     @Test func `a mistyped variable is said, and changes nothing`() throws {
-        let outcome = try BuiltProgram("pingd").run(
+        let outcome = try TestProgram("pingd").run(
             ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--check-config"],
             environment: ["PINGD_HTPP": "x"]
         )

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
 import TLS
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// The certificates of the API: what is said of wrong ones, and how they are replaced.
-@Suite(.threadPool) struct TLSTests {
+@Suite(.scoped) struct TLSTests {
     /// An authority, and the files of a test.
     private struct Authority {
         private let authority: CertificateAuthority
@@ -37,17 +36,13 @@ import Testing
 
         init(_ authority: Authority, _ flags: [String]) throws {
             self.authority = authority
-            program = try BuiltProgram("pingd").start(
-                ["--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"] + flags
-            )
-            let log = try #require(program.errors.wait(for: "HTTP API is listening"))
-            let match = log.firstMatch(of: #/API is listening address=127\.0\.0\.1:(\d+)/#)
-            port = String(try #require(match).1)
+            let node = try NodeProcess("n", flags)
+            (program, port) = (node.program, "\(node.httpPort)")
         }
 
         /// The body and the status; 000 if there is no response.
         func ask(_ path: String, _ arguments: [String] = []) throws -> String {
-            try BuiltProgram(path: "/usr/bin/curl").run(
+            try TestProgram(path: "/usr/bin/curl").run(
                 ["--silent", "--write-out", " %{http_code}", "--cacert", authority.file.path]
                     + arguments + ["https://localhost:\(port)\(path)"]
             ).output
@@ -91,11 +86,11 @@ import Testing
         let authority = try Authority()
         let server = try authority.server()
         let wide = ["--check-config", "--http", "0.0.0.0:0", "--http-tls-cert", server.path]
-        let refused = try BuiltProgram("pingd").run(wide)
+        let refused = try TestProgram("pingd").run(wide)
         #expect(refused.status == 78)
         #expect(refused.errors.contains("--http-tls-client-ca"))
         let closed = wide + ["--http-tls-client-ca", authority.file.path]
-        let outcome = try BuiltProgram("pingd").run(closed)
+        let outcome = try TestProgram("pingd").run(closed)
         #expect(outcome.status == 0, "\(outcome.errors)")
         #expect(outcome.output.contains("--http-tls-cert: valid until 20"))
     }

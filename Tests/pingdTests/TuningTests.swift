@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
 /// What is usually left to the profile, and what cannot be.
-@Suite(.threadPool) struct TuningTests {
+@Suite(.scoped) struct TuningTests {
     @Test func `what is given replaces the profile's, and nothing else`() throws {
         let settings = try Settings.read([
             "--profile", "wan", "--probe-interval", "2s", "--probe-timeout", "300ms",

@@ -5,12 +5,12 @@ import Gateway
 import GatewayAPI
 import Logging
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import pingd
 
-@Suite(.threadPool) struct ValueTests {
+@Suite(.scoped) struct ValueTests {
     @Test(arguments: [
         ("127.0.0.1:1", "127.0.0.1:1"), ("127.0.0.1", "127.0.0.1:7946"), (":5", "0.0.0.0:5"),
         ("[::1]:5", "[::1]:5"), ("[::]", "[::]:7946"), ("localhost:5", "127.0.0.1:5"),

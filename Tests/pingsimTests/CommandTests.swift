@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BuiltPrograms
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 /// The program as its users see it: what it prints and draws.
-@Suite(.threadPool) struct CommandTests {
-    @Test func `a search is told the same by any number of jobs`() throws {
-        let seeds = runsEveryTest ? 20 : 5
+@Suite(.scoped) struct CommandTests {
+    @Test(.longerWhenAsked) func `a search is told the same by any number of jobs`() throws {
+        let seeds = TestRun.isFull ? 20 : 5
         let search = ["search", "--seeds", "\(seeds)", "--nodes", "5", "--duration", "200"]
-        let pingsim = try BuiltProgram("pingsim")
+        let pingsim = try TestProgram("pingsim")
         let alone = try pingsim.run(search + ["--jobs", "1"])
         #expect(alone.status == 0)
         #expect(alone.output.hasPrefix("\(seeds) seeds from 1, 0 failed; "), "\(alone.output)")
@@ -18,16 +17,14 @@ import Testing
     }
 
     @Test func `converge prints a line of JSON for each size and draws the news`() throws {
-        let file = FileManager.default.temporaryDirectory
-            .appending(path: "pingsim-\(UUID().uuidString).svg").path()
-        defer { try? FileManager.default.removeItem(atPath: file) }
+        let file = Temporary.path()
         // What was there before is replaced, however long it was.
         try String(repeating: "x", count: 100_000).write(
             toFile: file,
             atomically: true,
             encoding: .utf8
         )
-        let outcome = try BuiltProgram("pingsim").run([
+        let outcome = try TestProgram("pingsim").run([
             "converge", "--nodes", "10", "20", "--samples", "1", "--json", "--plot", file,
         ])
         #expect(outcome.status == 0, "\(outcome.errors)")
@@ -49,7 +46,7 @@ import Testing
     @Test func `a join is told with its trace, the same each time`() throws {
         let join = ["converge", "--join", "--nodes", "20", "--json"]
         let traces = try (0..<2).map { _ in
-            let outcome = try BuiltProgram("pingsim").run(join)
+            let outcome = try TestProgram("pingsim").run(join)
             #expect(outcome.status == 0, "\(outcome.errors)")
             let object = try JSONSerialization.jsonObject(with: Data(outcome.output.utf8))
             return (object as? [String: Any])?["trace"] as? String

@@ -2,13 +2,13 @@
 
 import GatewayAPI
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// From the views of several members to one finding for each cause.
-@Suite(.threadPool) struct ClusterDiagnosisTests {
+@Suite(.scoped) struct ClusterDiagnosisTests {
     private typealias Witness = ClusterDiagnosis.Witness
     private static let now: Int64 = 1_795_341_600_000
 

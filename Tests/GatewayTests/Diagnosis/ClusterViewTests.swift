@@ -2,13 +2,13 @@
 
 import GatewayAPI
 import JSONText
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
-@Suite(.threadPool) struct ClusterViewTests {
+@Suite(.scoped) struct ClusterViewTests {
     private static let now: Int64 = 1_795_341_600_000
 
     /// A cluster in which nothing has happened for an hour.

@@ -3,14 +3,14 @@
 import GatewayAPI
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /status` and `GET /doctor` of real nodes, and of nodes beside members that misbehave.
-@Suite(.threadPool) struct DoctorRouteTests {
+@Suite(.scoped) struct DoctorRouteTests {
     /// Starts nodes that know each other, and stops them.
     private static func withCluster(
         _ names: [String],
@@ -23,7 +23,7 @@ import Testing
                 let join = stations.first.map { [$0.node.boundAddress] } ?? []
                 stations.append(try await Station.start(name, join: join))
             }
-            for station in stations { for name in names { station.sees(name, as: .alive) } }
+            for station in stations { for name in names { try station.sees(name, as: .alive) } }
             try await body(stations)
         } catch {
             await stop()
@@ -48,7 +48,7 @@ import Testing
     @Test func `a node that ended is found by status and doctor, with the cause`() async throws {
         try await Self.withCluster(["one", "two", "three"]) { stations in
             await stations[2].node.shutdown()
-            for station in stations[..<2] { station.sees("three", as: .dead) }
+            for station in stations[..<2] { try station.sees("three", as: .dead) }
             let status: StatusBody = try stations[0].served.ask("GET /status").decoded()
             #expect(!status.ok && status.findings.map(\.member) == ["three"])
             #expect(status.findings.map(\.code) == ["process-ended"], "\(status.findings)")
@@ -63,7 +63,7 @@ import Testing
     private static func ask(
         _ line: String,
         _ call: @escaping @Sendable (CallOrder, @escaping CallListener) -> CallHandle
-    ) async throws -> RawConnection.Answer {
+    ) async throws -> TestResponse {
         let node = ScriptedNode()
         node.script.withLock { script in
             let names = ["mute", "node1", "odd", "old"]
@@ -74,7 +74,7 @@ import Testing
             )
             script.call = call
         }
-        var answer: RawConnection.Answer?
+        var answer: TestResponse?
         try await ServedNode.run(node) { answer = try $0.ask(line) }
         return try #require(answer)
     }

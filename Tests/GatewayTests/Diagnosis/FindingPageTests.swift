@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// Whoever gets a finding reads on a page what it means.
-@Suite(.threadPool) struct FindingPageTests {
+@Suite(.scoped) struct FindingPageTests {
     @Test func `the page of findings has a section for each code, with what to do`() throws {
         let page = try DescriptionTests.text("docs/findings.md")
         let sections = page.components(separatedBy: "\n### ").dropFirst()

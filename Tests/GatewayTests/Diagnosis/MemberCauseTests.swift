@@ -2,13 +2,13 @@
 
 import GatewayAPI
 import Memberlist
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 /// From what a healthy node observes to the cause.
-@Suite(.threadPool) struct MemberCauseTests {
+@Suite(.scoped) struct MemberCauseTests {
     typealias Fact = MemberObservation.Fact
 
     static func observations(_ facts: [Fact]) -> [MemberObservation] {

@@ -2,14 +2,14 @@
 
 import Determinism
 import GatewayAPI
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// What a node finds out about itself.
-@Suite(.threadPool) struct NodeFindingsTests {
+@Suite(.scoped) struct NodeFindingsTests {
     private static func codes(_ change: (inout NodeFigures) -> Void) -> [String] {
         var figures = NodeFigures(name: "web1")
         figures.uptime = .seconds(3_600)

@@ -3,14 +3,14 @@
 import GatewayAPI
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /nodes/{name}/{path}`: another member, read through this one.
-@Suite(.threadPool) struct NodesRouteTests {
+@Suite(.scoped) struct NodesRouteTests {
     private static func withPair(
         second: GatewaySettings = GatewaySettings(version: "9.8.7"),
         lanes: Bool = true,
@@ -23,8 +23,8 @@ import Testing
             join: [one.node.boundAddress],
             lanes: lanes
         )
-        one.sees("two")
-        two.sees("one")
+        try one.sees("two")
+        try two.sees("one")
         do {
             try await body(one, two)
         } catch {
@@ -75,7 +75,7 @@ import Testing
             let path = "GET /nodes/two/members?after=\(list.version)&wait=30s"
             let waiting = try one.served.open(path)
             _ = try two.served.ask("PUT /meta", body: Array(#"{"role":"db"}"#.utf8))
-            let next: MembersBody = try waiting.answer().decoded()
+            let next: MembersBody = try waiting.lastResponse().decoded()
             #expect(next.version > list.version)
         }
     }
@@ -120,7 +120,6 @@ import Testing
             let answer = try station.served.ask("POST /rpc/one/\(method)", body: [])
             #expect(answer.status == 403, "\(answer.body)")
         }
-        await station.stop()
     }
 
     @Test func `a member without lanes cannot be read, and says so`() async throws {
@@ -135,7 +134,7 @@ import Testing
     private static func ask(
         _ path: String,
         _ reply: @escaping @Sendable (CallOrder) -> (LaneStatus, String)
-    ) async throws -> RawConnection.Answer {
+    ) async throws -> TestResponse {
         let node = ScriptedNode()
         node.script.withLock { script in
             script.snapshot = MemberSnapshot(
@@ -149,7 +148,7 @@ import Testing
                 return CallHandle { _ in }
             }
         }
-        var answer: RawConnection.Answer?
+        var answer: TestResponse?
         try await ServedNode.run(node) { answer = try $0.ask("GET /nodes/old/\(path)") }
         return try #require(answer)
     }

@@ -3,14 +3,14 @@
 import GatewayAPI
 import Messaging
 import Synchronization
-import TestThreads
+import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import Memberlist
 
 /// `GET /status` of a node with these members and observations.
-@Suite(.threadPool) struct StatusRouteTests {
+@Suite(.scoped) struct StatusRouteTests {
     private static func status(
         _ members: [Member],
         _ facts: [String: [MemberObservation.Fact]],

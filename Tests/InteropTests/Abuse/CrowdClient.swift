@@ -3,23 +3,19 @@
 import Glibc
 import Reactor
 import TLS
+import TestSupport
 
 /// One of many clients that one thread drives: it never waits once it is connected.
 final class CrowdClient {
-    struct SystemError: Error {
-        let call: String
-        let code: Int32
-    }
-
     /// What has come, the first `most` bytes of it.
     private(set) var received: [UInt8] = []
     /// Whether the server has closed, or reset, the connection.
     private(set) var hasEnded = false
     /// Whether the server's system takes no bytes of it any more.
     private(set) var isCutOff = false
-    fileprivate let socket: Int32
+    fileprivate let socket: TestSocket
     private let most: Int
-    private var tls: TLSStream?
+    private let tls: TLSStream?
 
     /// Connects to that port of 127.0.0.1 from 127.0.`net`.1, so that one address need not have
     /// ports for all.
@@ -32,39 +28,10 @@ final class CrowdClient {
         trust: ServerTrust? = nil
     ) throws {
         self.most = most
-        socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard socket >= 0 else { throw SystemError(call: "socket", code: errno) }
-        if net > 0 {
-            var source = sockaddr_in(loopbackPort: 0)
-            source.sin_addr.s_addr = (0x7F00_0001 | UInt32(net) << 8).bigEndian
-            guard source.withSocketAddress({ bind(socket, $0, $1) }) == 0 else {
-                throw SystemError(call: "bind", code: errno)
-            }
-        }
-        let server = sockaddr_in(loopbackPort: port)
-        guard server.withSocketAddress({ connect(socket, $0, $1) }) == 0 else {
-            throw SystemError(call: "connect", code: errno)
-        }
-        _ = fcntl(socket, F_SETFL, O_NONBLOCK)
-        if let trust { try shakeHands(trust) }
+        socket = try TestSocket(to: "127.0.0.1:\(port)", from: net > 0 ? "127.0.\(net).1" : nil)
+        _ = fcntl(socket.descriptor, F_SETFL, O_NONBLOCK)
+        tls = try trust?.connect(over: socket)
     }
-
-    private func shakeHands(_ trust: ServerTrust) throws {
-        let tls = try trust.connect(on: socket, to: "localhost")
-        self.tls = tls
-        while true {
-            let step = tls.shakeHands()
-            guard step == .wantsRead || step == .wantsWrite else {
-                guard step == .done else { throw SystemError(call: tls.problem, code: 0) }
-                return
-            }
-            let events = step == .wantsRead ? POLLIN : POLLOUT
-            var wanted = pollfd(fd: socket, events: Int16(events), revents: 0)
-            guard poll(&wanted, 1, 30_000) > 0 else { throw SystemError(call: "poll", code: 0) }
-        }
-    }
-
-    deinit { close(socket) }
 
     var text: String { String(decoding: received, as: UTF8.self) }
 
@@ -82,20 +49,19 @@ final class CrowdClient {
             isCutOff = isCutOff || sent == nil
             return
         }
-        let sent = Glibc.send(socket, bytes, bytes.count, Int32(MSG_NOSIGNAL))
+        let sent = Glibc.send(socket.descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL))
         // The server may close while we speak; what it said before can still be read.
         if sent < 0, errno != EAGAIN { isCutOff = true }
     }
 
     func endSending() {
         tls?.end()
-        shutdown(socket, Int32(SHUT_WR))
+        socket.endSending()
     }
 
     /// Has the connection reset instead of closed in order, which leaves nothing of it behind.
     func resetsWhenClosed() {
-        var now = linger(l_onoff: 1, l_linger: 0)
-        setsockopt(socket, SOL_SOCKET, SO_LINGER, &now, socklen_t(MemoryLayout<linger>.size))
+        socket.set(SO_LINGER, to: linger(l_onoff: 1, l_linger: 0))
     }
 
     /// Asks for `path` and waits for the whole answer, at most 20 s; the connection stays open.
@@ -108,7 +74,7 @@ final class CrowdClient {
         let body = #"{"to":"node1","text":"\#(text)"}"#
         let head = "POST /send HTTP/1.1\r\nHost: localhost\r\nContent-Length: "
         let answer = try answer(to: "/send", "\(head)\(body.utf8.count)\r\n\r\n\(body)")
-        guard status == 200 else { throw SystemError(call: answer, code: 0) }
+        guard status == 200 else { throw TestFailure(answer) }
     }
 
     private func answer(to path: String, _ request: String) throws -> String {
@@ -124,13 +90,13 @@ final class CrowdClient {
             if let length, parts.count == 2, parts[1].utf8.count == length { return text }
             guard !hasEnded else { break }
         }
-        throw SystemError(call: "no answer to \(path), but \(text)", code: 0)
+        throw TestFailure("no answer to \(path), but \(text)")
     }
 
     /// A counter or a depth of `/self`.
     func figure(_ name: String) throws -> Int {
         let text = try answer(to: "/self")
-        guard status == 200 else { throw SystemError(call: text, code: 0) }
+        guard status == 200 else { throw TestFailure(text) }
         guard let found = text.firstRange(of: "\"\(name)\":") else { return 0 }
         return Int(text[found.upperBound...].prefix { $0.isNumber }) ?? 0
     }
@@ -151,7 +117,7 @@ final class CrowdClient {
 
     /// What recv(2) returns, also over TLS.
     private func receive(_ buffer: inout [UInt8]) -> Int {
-        guard let tls else { return recv(socket, &buffer, buffer.count, 0) }
+        guard let tls else { return recv(socket.descriptor, &buffer, buffer.count, 0) }
         switch buffer.withUnsafeMutableBytes({ try? tls.read(into: $0) }) {
         case .bytes(let count): return count
         case .wouldBlock:
@@ -163,14 +129,12 @@ final class CrowdClient {
 }
 
 extension [CrowdClient] {
-    struct NoEnd: Error, CustomStringConvertible {
-        let description: String
-    }
-
     /// Waits at most that long until somebody was told something, and reads it.
     func read(withinMilliseconds patience: Int32) {
         let open = filter { !$0.hasEnded }
-        var wanted = open.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
+        var wanted = open.map {
+            pollfd(fd: $0.socket.descriptor, events: Int16(POLLIN), revents: 0)
+        }
         guard poll(&wanted, nfds_t(wanted.count), patience) > 0 else { return }
         for (client, ready) in zip(open, wanted) where ready.revents != 0 { client.read() }
     }
@@ -193,7 +157,7 @@ extension [CrowdClient] {
         while !allSatisfy(isDone) {
             guard ContinuousClock.now < deadline else {
                 let waiting = count { !isDone($0) }
-                throw NoEnd(description: "\(waiting) of \(count) wait in vain for \(what)")
+                throw TestFailure("\(waiting) of \(count) wait in vain for \(what)")
             }
             try work()
         }

@@ -3,6 +3,7 @@
 import Foundation
 import Glibc
 import TLS
+import TestSupport
 import Testing
 
 /// A node whose API is abused: a witness is served all the while, and nothing stays behind.
@@ -14,11 +15,11 @@ struct Siege: Sendable {
     private static let descriptors: rlim_t = 10_500
 
     let port: UInt16
-    let child: Child
+    let program: RunningProgram
     /// With it the clients speak TLS.
     var trust: ServerTrust?
 
-    /// Runs `abuse` on a thread of its own.
+    /// Runs `abuse` against a new node.
     ///
     /// With `isSecure` everything goes over TLS. With `isWatched` another member probes the node
     /// all the while, and never doubts it. What the node rightly keeps of what it was told is
@@ -31,45 +32,42 @@ struct Siege: Sendable {
         isSecure: Bool = false,
         isWatched: Bool = false,
         keptKiB: Int = 0,
-        _ abuse: @escaping @Sendable (Siege) throws -> Void
-    ) async throws -> [String: UInt64] {
+        _ abuse: (Siege) throws -> Void
+    ) throws -> [String: UInt64] {
         try #require(roomForDescriptors(), "the hard limit of descriptors is below \(descriptors)")
-        var counters: [String: UInt64] = [:]
-        try await Scene.play { scene in
-            let (files, trust) = isSecure ? try certificates(in: scene.directory()) : ([], nil)
-            let node = try await scene.pingd("node1", arguments + files)
-            var watcher: Pingd?
-            if isWatched {
-                let join = ["--profile", "lan", "--join", node.address]
-                watcher = try await scene.pingd("node2", join)
-                try await node.sees(alive: "node1", "node2")
-            }
-            let before = try #require(ProcessFigures(of: node.child))
-            let siege = Siege(port: node.httpPort, child: node.child, trust: trust)
-            let witness = Witness(port: node.httpPort, trust: trust)
-            let result = await Self.result { try abuse(siege) }
-            let answered = witness.answered
-            // It is answered now as well.
-            try await eventually("the witness to be answered", within: .seconds(20)) {
-                witness.answered > answered || witness.complaint != nil
-            }
-            witness.end()
-            #expect(witness.complaint == nil)
-            try result.get()
-            try await eventually("descriptors to be back", within: .seconds(20)) {
-                ProcessFigures(of: node.child)?.descriptors ?? .max <= before.descriptors
-            }
-            counters = try await node.counters()
-            let most = before.residentKiB + allowanceKiB + keptKiB
-            try await eventually("memory to be back", within: .seconds(20)) {
-                ProcessFigures(of: node.child)?.residentKiB ?? .max <= most
-            }
-            #expect(!node.child.hasEnded)
-            if let watcher {
-                #expect(try await watcher.members().names("alive") == ["node1", "node2"])
-                let doubts = watcher.child.errors.elements().filter { $0.contains("suspected") }
-                #expect(doubts == [])
-            }
+        let (files, trust) = isSecure ? try certificates(in: Temporary.folder()) : ([], nil)
+        let node = try NodeProcess.local("node1", arguments + files)
+        var watcher: NodeProcess?
+        if isWatched {
+            let join = ["--profile", "lan", "--join", node.address]
+            watcher = try NodeProcess.local("node2", join)
+            try node.sees(alive: "node1", "node2")
+        }
+        let before = try #require(ProcessFigures(of: node.program))
+        let siege = Siege(port: node.httpPort, program: node.program, trust: trust)
+        let witness = Witness(of: node.httpAddress, trust: trust)
+        let result = Result { try abuse(siege) }
+        let answered = witness.answered
+        // It is answered now as well.
+        try eventually("the witness to be answered", within: .seconds(20)) {
+            witness.answered > answered || witness.complaint != nil
+        }
+        try witness.end()
+        #expect(witness.complaint == nil)
+        try result.get()
+        try eventually("descriptors to be back", within: .seconds(20)) {
+            ProcessFigures(of: node.program)?.descriptors ?? .max <= before.descriptors
+        }
+        let counters = try node.counters()
+        let most = before.residentKiB + allowanceKiB + keptKiB
+        try eventually("memory to be back", within: .seconds(20)) {
+            ProcessFigures(of: node.program)?.residentKiB ?? .max <= most
+        }
+        #expect(!node.program.hasEnded)
+        if let watcher {
+            #expect(try watcher.members().names("alive") == ["node1", "node2"])
+            let doubts = watcher.program.errors.lines().filter { $0.contains("suspected") }
+            #expect(doubts == [])
         }
         return counters
     }
@@ -82,15 +80,6 @@ struct Siege: Sendable {
             .write(to: URL(fileURLWithPath: path))
         let trusted = CertificateFile(path: "ca.pem", text: authority.certificate)
         return (["--http-tls-cert", path], try ServerTrust(trusted))
-    }
-
-    /// Runs what blocks on a thread of its own.
-    static func result(
-        _ work: @escaping @Sendable () throws -> Void
-    ) async -> Result<Void, any Error> {
-        await withCheckedContinuation { continuation in
-            Thread.detachNewThread { continuation.resume(returning: Result(catching: work)) }
-        }
     }
 
     /// Raises the soft limit of this process when it is too low.

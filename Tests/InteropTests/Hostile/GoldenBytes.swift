@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 /// What real peers sent, from the golden vectors: what there is to be mutated.
 enum GoldenBytes {
@@ -89,8 +90,7 @@ enum GoldenBytes {
     }
 
     private static func cases<Case: Decodable>(_ name: String) -> [Case] {
-        let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../Vectors/\(name).json")
+        let file = Repository.file("Tests/Vectors/\(name).json")
         do {
             return try JSONDecoder().decode(File<Case>.self, from: Data(contentsOf: file)).cases
         } catch {

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 /// A node that is attacked, and one beside it that is not: both must think well of each other.
 struct HostileNodes {
-    let victim: Pingd
-    let friend: Pingd
+    let victim: NodeProcess
+    let friend: NodeProcess
 
-    static func start(_ scene: Scene, _ arguments: [String] = []) async throws -> HostileNodes {
-        let victim = try await scene.pingd("victim", arguments)
-        let friend = try await scene.pingd("friend", arguments + ["--join", victim.address])
+    static func start(_ arguments: [String] = []) throws -> HostileNodes {
+        let victim = try NodeProcess.local("victim", arguments)
+        let friend = try NodeProcess.local("friend", arguments + ["--join", victim.address])
         let nodes = HostileNodes(victim: victim, friend: friend)
-        try await nodes.seeEachOther()
+        try nodes.seeEachOther()
         return nodes
     }
 
     /// Each has the other alive in its table, maybe among ghosts that mutations have made.
-    func seeEachOther(within limit: Duration = .seconds(60)) async throws {
+    func seeEachOther(within limit: Duration = .seconds(60)) throws {
         for node in [victim, friend] {
-            try await node.members("victim and friend alive", within: limit) { view in
+            try node.members("victim and friend alive", within: limit) { view in
                 view["victim"]?.state == "alive" && view["friend"]?.state == "alive"
             }
         }
@@ -28,7 +29,7 @@ struct HostileNodes {
     /// Neither has ever said of the other that it is gone.
     func expectNeverLost(sourceLocation: SourceLocation = #_sourceLocation) {
         for node in [victim, friend] {
-            let lost = node.child.errors.elements().filter { line in
+            let lost = node.program.errors.lines().filter { line in
                 guard line.contains("name=victim") || line.contains("name=friend") else {
                     return false
                 }
@@ -39,13 +40,16 @@ struct HostileNodes {
     }
 
     /// Alive, answering over HTTP, over a stream and with a message to the other.
-    func expectWork(sourceLocation: SourceLocation = #_sourceLocation) async throws {
-        #expect(!victim.child.hasEnded && !friend.child.hasEnded, sourceLocation: sourceLocation)
-        #expect(try await victim.ask("/healthz").status == 200, sourceLocation: sourceLocation)
-        try await seeEachOther()
-        let sent = try await victim.send(json: #"{"to":["friend"],"key":"ping","value":40}"#)
+    func expectWork(sourceLocation: SourceLocation = #_sourceLocation) throws {
+        #expect(
+            !victim.program.hasEnded && !friend.program.hasEnded,
+            sourceLocation: sourceLocation
+        )
+        #expect(try victim.curl("/healthz").status == 200, sourceLocation: sourceLocation)
+        try seeEachOther()
+        let sent = try victim.send(json: #"{"to":["friend"],"key":"ping","value":40}"#)
         #expect(sent.sent == 1, sourceLocation: sourceLocation)
-        try await victim.prints("received msg: key=pong value=41")
+        try victim.prints("received msg: key=pong value=41")
     }
 }
 
@@ -68,8 +72,8 @@ struct ProcessFigures {
     var peakKiB: Int
     var descriptors: Int
 
-    init?(of child: Child) {
-        let path = "/proc/\(child.pid)"
+    init?(of program: RunningProgram) {
+        let path = "/proc/\(program.pid)"
         guard let status = try? String(contentsOfFile: path + "/status", encoding: .utf8),
             let resident = Self.kibibytes("VmRSS:", in: status),
             let peak = Self.kibibytes("VmHWM:", in: status),

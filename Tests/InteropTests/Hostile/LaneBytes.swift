@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TestSupport
+
 /// The words of docs/lane-protocol.md in bytes, made from that text alone.
 enum LaneBytes {
     /// The highest bit of an exchange: the receiver of the frame has made the call.

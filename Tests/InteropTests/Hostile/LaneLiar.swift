@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Glibc
-import TestThreads
+import TestSupport
 import WireSecurity
 
 @testable import Wire
 
 /// A member that opens a lane as docs/lane-protocol.md says, and then says what it likes.
-///
-/// Blocking, as the `Attacker` from whom it has its socket.
 final class LaneLiar {
     /// The keys of the cluster.
     struct Secrets: Sendable {
@@ -24,25 +23,23 @@ final class LaneLiar {
         }
     }
 
-    private let number: Int32
+    private let socket: TestSocket
     private let secrets: Secrets?
     private var cipher: (any LaneCipher)?
     /// Everything that was said.
     private(set) var said: [UInt8] = []
 
     init(_ attacker: Attacker, _ secrets: Secrets? = nil) throws {
-        number = try attacker.dial()
+        socket = try attacker.dial()
         self.secrets = secrets
     }
-
-    deinit { close(number) }
 
     /// Opens a lane as an honest member does.
     ///
     /// - Returns: the content of the answer, a hello or a refusal; `nil`: none was given.
     @discardableResult
     func open(as name: String, to peer: String, seed: UInt64) -> [UInt8]? {
-        var noise = Noise(seed: seed)
+        var noise = SplitMix64(seed: seed)
         let hello = LaneBytes.hello(
             name,
             to: peer,
@@ -83,12 +80,10 @@ final class LaneLiar {
             side: .dialer,
             encryption: secrets.map { Encryption($0.envelope) }
         )
-        var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
-            let count = uninterrupted { recv(number, &buffer, buffer.count, 0) }
-            guard count > 0 else { return nil }
+            guard let bytes = try? socket.receive(), !bytes.isEmpty else { return nil }
             do {
-                guard let frame = try decoder.receive(Array(buffer[..<count])) else { continue }
+                guard let frame = try decoder.receive(bytes) else { continue }
                 guard case .lane(let content) = frame else { return nil }
                 return content
             } catch {
@@ -112,22 +107,12 @@ final class LaneLiar {
     /// Bytes as they are; the node may hang up in the middle, which is its right.
     func write(_ bytes: [UInt8]) {
         said += bytes
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { bytes in
-                uninterrupted { send(number, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)) }
-            }
-            guard count > 0 else { return }
-            rest = rest.dropFirst(count)
-        }
+        try? socket.send(bytes)
     }
 
     /// Says that no more will come, and waits until the node hangs up.
-    func leave() throws {
-        shutdown(number, Int32(SHUT_WR))
-        try waitForEnd()
-    }
+    func leave() throws { try socket.converse([]) }
 
     /// Waits until the node hangs up.
-    func waitForEnd() throws { _ = try Attacker.readToEnd(number) }
+    func waitForEnd() throws { try socket.converse([], endsSending: false) }
 }

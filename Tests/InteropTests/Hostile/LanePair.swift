@@ -2,6 +2,8 @@
 
 import Logging
 import Synchronization
+import TestNodes
+import TestSupport
 import Testing
 
 @testable import Memberlist
@@ -12,7 +14,6 @@ import Testing
 struct LanePair {
     let victim: Node
     let friend: Node
-    private let port: UInt16
     private let secrets: LaneLiar.Secrets?
 
     static func start(isSealed: Bool) async throws -> LanePair {
@@ -20,29 +21,22 @@ struct LanePair {
         let victim = try await node("victim", isSealed ? [key] : [])
         let friend = try await node("friend", isSealed ? [key] : [])
         #expect(await friend.join([victim.boundAddress]).contacted == 1)
-        let port = try #require(UInt16(victim.boundAddress.split(separator: ":").last ?? ""))
         let secrets = isSealed ? LaneLiar.Secrets(key) : nil
-        let pair = LanePair(victim: victim, friend: friend, port: port, secrets: secrets)
+        let pair = LanePair(victim: victim, friend: friend, secrets: secrets)
         try await pair.plant("ghost")
         try await pair.exchange()
         return pair
     }
 
     private static func node(_ name: String, _ keys: [[UInt8]]) async throws -> Node {
-        var settings = NodeSettings(name: name)
-        settings.bindAddress = "127.0.0.1"
-        settings.bindPort = FreePorts.one()
-        settings.profile = .local
-        // Members that are none stay.
-        settings.profile.probeInterval = .zero
-        settings.keys = keys
-        settings.lanes = true
-        // Calls are never answered, and their bodies never taken.
-        settings.calls = { _ in { _ in } }
-        return try await Node.start(
-            settings,
-            logger: Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
-        )
+        try await Node.forTest(name) { settings in
+            // The members that the attacker makes up stay.
+            settings.profile.probeInterval = .zero
+            settings.keys = keys
+            settings.lanes = true
+            // Calls are never answered, and their bodies never taken.
+            settings.calls = { _ in { _ in } }
+        }
     }
 
     /// Makes the victim believe in a member.
@@ -57,23 +51,16 @@ struct LanePair {
             endpoint: Endpoint(address: AddressBytes(127, 0, 0, 1), port: 9)
         )
         let ping = encoder.encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
-        try await Attacker.attack(port: port, net: 89, knock: ping) { attacker in
-            try attacker.packet(encoder.encode(alive.encoded(), checksum: false))
-            try attacker.drain()
-        }
-        try await eventually("\(name) to be a member", within: .untilSynced) {
+        let attacker = Attacker(port: victim.port, net: 89, knock: ping)
+        try attacker.packet(encoder.encode(alive.encoded(), checksum: false))
+        try attacker.drain()
+        try eventually("\(name) to be a member", within: .untilSynced) {
             victim.snapshot.member(named: name) != nil
         }
     }
 
-    func attack(
-        net: UInt8,
-        _ body: @escaping @Sendable (LaneLiar) throws -> Void
-    ) async throws {
-        let secrets = secrets
-        try await Attacker.attack(port: port, net: net) { attacker in
-            try body(LaneLiar(attacker, secrets))
-        }
+    func attack(net: UInt8, _ body: (LaneLiar) throws -> Void) throws {
+        try body(LaneLiar(Attacker(port: victim.port, net: net), secrets))
     }
 
     /// The victim's.

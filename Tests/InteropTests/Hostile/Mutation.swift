@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
+import TestSupport
+
 /// Changes bytes a little, the same way in every run with the same seed.
 struct Mutation {
-    private var noise: Noise
+    private var noise: SplitMix64
 
-    init(seed: UInt64) { noise = Noise(seed: seed) }
+    init(seed: UInt64) { noise = SplitMix64(seed: seed) }
 
-    mutating func below(_ count: Int) -> Int {
-        noise.bytes(3).reduce(0) { $0 << 8 | Int($1) } % count
-    }
+    mutating func below(_ count: Int) -> Int { noise.index(below: count) }
 
     mutating func bytes(_ count: Int) -> [UInt8] { noise.bytes(count) }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 /// A reverse proxy of Debian in front of a node, configured as `docs/recipes` says.
 final class FrontProxy: Sendable {
@@ -33,8 +34,7 @@ final class FrontProxy: Sendable {
 
         /// The configuration of the page.
         fileprivate func recipe() throws -> String {
-            let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-                .appendingPathComponent("../../../docs/recipes").standardized
+            let folder = Repository.file("docs/recipes")
             let page = self == .nginx ? "nginx.md" : "proxies.md"
             let text = try String(contentsOf: folder.appending(path: page), encoding: .utf8)
             let (begin, end) =
@@ -47,7 +47,7 @@ final class FrontProxy: Sendable {
                 }
             guard let start = text.range(of: begin),
                 let stop = text.range(of: end, range: start.upperBound..<text.endIndex)
-            else { throw Child.StartError(description: "\(page) has no recipe for \(self)") }
+            else { throw TestFailure("\(page) has no recipe for \(self)") }
             return text[start.upperBound..<stop.lowerBound] + "\n"
         }
 
@@ -89,20 +89,20 @@ final class FrontProxy: Sendable {
     private let kind: Kind
     private let port: UInt16
     private let certificate: String
-    let child: Child
+    let program: RunningProgram
 
     /// The address that a browser would show.
     var origin: String { (kind.speaksTLS ? "https" : "http") + "://web1.example:\(port)" }
 
     /// `patience` takes the place of the recipe's.
-    fileprivate init(
+    private init(
         _ kind: Kind,
-        to node: Pingd,
+        to node: NodeProcess,
         _ folder: String,
         patience: String?
     ) throws {
         self.kind = kind
-        port = FreePorts.one()
+        port = TestPort.next()
         certificate = folder + "/tls.pem"
         var recipe = try kind.recipe()
             .replacingOccurrences(of: "8946", with: "\(node.httpPort)")
@@ -113,7 +113,7 @@ final class FrontProxy: Sendable {
         }
         if let patience, let usual = kind.patience {
             guard recipe.contains(usual) else {
-                throw Child.StartError(description: "the recipe for \(kind) lacks \(usual)")
+                throw TestFailure("the recipe for \(kind) lacks \(usual)")
             }
             let number = usual.contains("360") ? "360" : "6m"
             let short = usual.replacingOccurrences(of: number, with: patience)
@@ -121,47 +121,41 @@ final class FrontProxy: Sendable {
         }
         let file = "\(folder)/\(kind).conf"
         try Data(kind.whole(recipe, folder, port: port).utf8).write(to: URL(fileURLWithPath: file))
-        child = try Child(kind.program, kind.arguments(file, folder, port: port))
+        program = try TestProgram(installed: kind.program).start(
+            kind.arguments(file, folder, port: port)
+        )
     }
 
     /// Asks as a client of `https://web1.example` does.
-    func ask(
-        _ path: String,
-        _ arguments: [String] = [],
-        within limit: Duration = .seconds(30)
-    ) async throws -> Pingd.Answer {
-        let asked = try await Command.run("curl", words(path, arguments), within: limit)
-        var lines = asked.output.split(separator: "\n", omittingEmptySubsequences: false)
-        lines.removeLast()
-        guard let status = lines.popLast().flatMap({ Int($0) }), status > 0 else {
-            throw Child.StartError(description: "\(kind): \(asked.errors)")
-        }
-        return Pingd.Answer(status: status, body: lines.joined(separator: "\n"))
+    func curl(_ path: String, _ arguments: [String] = []) throws -> TestResponse {
+        try TestResponse(curl: words(path, arguments))
     }
 
     /// Follows an answer that has no end.
-    func follow(_ path: String, _ arguments: [String]) throws -> Child {
-        try Child("curl", ["--no-buffer"] + words(path, arguments))
+    func follow(_ path: String, _ arguments: [String]) throws -> RunningProgram {
+        try TestProgram(installed: "curl").start(
+            ["--no-buffer", "--silent", "--show-error", "--write-out", "\n%{http_code}\n"]
+                + words(path, arguments)
+        )
     }
 
     private func words(_ path: String, _ arguments: [String]) -> [String] {
         [
-            "--silent", "--show-error", "--cacert", certificate, "--noproxy", "*",
-            "--resolve", "web1.example:\(port):127.0.0.1", "--write-out", "\n%{http_code}\n",
+            "--cacert", certificate, "--noproxy", "*",
+            "--resolve", "web1.example:\(port):127.0.0.1",
         ] + arguments + [origin + path]
     }
 }
 
-extension Scene {
+extension FrontProxy {
     /// Starts a proxy in front of a node, and waits until it answers.
-    func proxy(
+    static func start(
         _ kind: FrontProxy.Kind,
-        to node: Pingd,
+        to node: NodeProcess,
         patience: String? = nil
-    ) async throws -> FrontProxy {
-        let folder = try directory().path
-        let made = try await Command.run(
-            "openssl",
+    ) throws -> FrontProxy {
+        let folder = try Temporary.folder().path
+        let made = try TestProgram(installed: "openssl").run(
             [
                 "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
                 "-nodes", "-days", "30", "-subj", "/CN=web1.example", "-addext",
@@ -169,17 +163,12 @@ extension Scene {
                 "-out", folder + "/tls.pem",
             ]
         )
-        guard made.status == 0 else { throw Child.StartError(description: made.errors) }
+        guard made.status == 0 else { throw TestFailure(made.errors) }
         let both = try ["tls.pem", "tls.key"].map { try Data(contentsOf: folder.file($0)) }
         try (both[0] + both[1]).write(to: folder.file("both.pem"))
         let proxy = try FrontProxy(kind, to: node, folder, patience: patience)
-        keep(proxy.child)
-        try await eventually("\(kind) to answer", within: .seconds(30)) {
-            guard !proxy.child.hasEnded else {
-                let said = proxy.child.errors.elements().joined(separator: "\n")
-                throw Child.StartError(description: "\(kind) ended at its start: \(said)")
-            }
-            return (try? await proxy.ask("/readyz"))?.status == 200
+        try proxy.program.waitUntilReady {
+            (try? proxy.curl("/readyz"))?.status == 200
         }
         return proxy
     }

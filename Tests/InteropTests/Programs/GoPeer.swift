@@ -2,6 +2,7 @@
 
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A stock Go memberlist node: `Tests/Interop/gopeer`, driven over its standard streams.
 final class GoPeer: Sendable {
@@ -45,21 +46,21 @@ final class GoPeer: Sendable {
     let name: String
     let port: UInt16
     let place: Place
-    let child: Child
+    let program: RunningProgram
     private let lastID = Mutex(0)
 
     var address: String { place.endpoint(port) }
     /// The present length of its output: events from here on are news.
-    var mark: Int { child.output.count }
+    var mark: Int { program.output.lineCount }
 
-    fileprivate init(name: String, place: Place, port: UInt16, arguments: [String]) throws {
+    private init(name: String, place: Place, port: UInt16, arguments: [String]) throws {
         self.name = name
         self.place = place
         self.port = port
-        child = try place.start(
-            Installation.gopeer,
+        program = try TestProgram(installed: Installation.gopeer).at(place).start(
             ["-name", name, "-bind", place.host, "-port", String(port), "-compress=false"]
                 + arguments,
+            input: .open,
             name: name
         )
     }
@@ -71,8 +72,8 @@ final class GoPeer: Sendable {
         of member: String? = nil,
         from mark: Int = 0,
         within limit: Duration = .untilSynced
-    ) async throws -> Event {
-        try await event("\(kind) of \(member ?? "any") at \(name)", from: mark, within: limit) {
+    ) throws -> Event {
+        try event("\(kind) of \(member ?? "any") at \(name)", from: mark, within: limit) {
             $0.event == kind && (member == nil || $0.node?.name == member)
         }
     }
@@ -84,60 +85,59 @@ final class GoPeer: Sendable {
         from mark: Int = 0,
         within limit: Duration = .untilSynced,
         where condition: (Event) -> Bool
-    ) async throws -> Event {
-        try await child.output.first(what, from: mark, within: limit) { line in
+    ) throws -> Event {
+        try program.output.firstLine(what, from: mark, within: limit) { line in
             let event = try? JSONDecoder().decode(Event.self, from: Data(line.utf8))
             return event.flatMap { condition($0) ? $0 : nil }
         }
     }
 
     /// The user message with exactly those bytes.
-    func message(_ bytes: [UInt8], from mark: Int = 0) async throws {
-        try await event("message of \(bytes.count) bytes at \(name)", from: mark) {
+    func message(_ bytes: [UInt8], from mark: Int = 0) throws {
+        try event("message of \(bytes.count) bytes at \(name)", from: mark) {
             $0.event == "msg" && $0.data == Data(bytes)
         }
     }
 
     /// Carries out a command and gives its result, which may be a refusal.
     @discardableResult
-    func run(_ order: Order) async throws -> Event {
+    func run(_ order: Order) throws -> Event {
         var order = order
         order.id = lastID.withLock {
             $0 += 1
             return $0
         }
         let id = order.id
-        child.write(Array(try JSONEncoder().encode(order)) + [0x0A])
-        return try await event("result of \(order.cmd) at \(name)") {
+        program.write(Array(try JSONEncoder().encode(order)) + [0x0A])
+        return try event("result of \(order.cmd) at \(name)") {
             $0.event == "result" && $0.id == id
         }
     }
 
-    func send(_ bytes: [UInt8], to member: String, reliable: Bool) async throws {
+    func send(_ bytes: [UInt8], to member: String, reliable: Bool) throws {
         let order = Order(cmd: "send", to: member, reliable: reliable, data: Data(bytes))
-        let result = try await run(order)
+        let result = try run(order)
         guard result.ok == true else {
-            throw Child.StartError(description: "\(name) cannot send: \(result.error ?? "")")
+            throw TestFailure("\(name) cannot send: \(result.error ?? "")")
         }
     }
 
-    func members() async throws -> [Member] {
-        let listed = try await run(Order(cmd: "members")).members ?? []
+    func members() throws -> [Member] {
+        let listed = try run(Order(cmd: "members")).members ?? []
         return listed.sorted { $0.name < $1.name }
     }
 }
 
-extension Scene {
+extension GoPeer {
     /// Starts a Go node with fast timings and waits until it is ready.
-    func goPeer(
+    static func start(
         _ name: String,
         _ arguments: [String] = [],
         at place: Place = .loopback,
-        port: UInt16 = FreePorts.one()
-    ) async throws -> GoPeer {
+        port: UInt16 = TestPort.next()
+    ) throws -> GoPeer {
         let peer = try GoPeer(name: name, place: place, port: port, arguments: arguments)
-        keep(peer.child)
-        try await peer.event("ready")
+        try peer.event("ready")
         return peer
     }
 }
@@ -173,16 +173,16 @@ struct GoTable {
         + [0x00, 0xAC] + Array("UserStateLen".utf8) + [0x00]
 
     /// How a node answers a push/pull: 6, or 9 when it compresses (protocol §6.2, §5.4).
-    static func firstByte(of port: UInt16) async throws -> UInt8? {
-        await Loopback.stream(request, to: port).first
+    static func firstByte(of port: UInt16) throws -> UInt8? {
+        try TestSocket(to: "127.0.0.1:\(port)").converse(request).first
     }
 
     /// Asks a node that does not compress.
-    static func ask(_ peer: GoPeer) async throws -> GoTable {
-        let answer = await Loopback.stream(request, to: peer.port)
+    static func ask(_ peer: GoPeer) throws -> GoTable {
+        let answer = try TestSocket(to: peer.address).converse(request)
         var reader = Reader(bytes: answer)
         guard try reader.byte() == 0x06 else {
-            throw Child.StartError(description: "\(peer.name) did not answer a push/pull")
+            throw TestFailure("\(peer.name) did not answer a push/pull")
         }
         var rowCount: UInt64 = 0
         try reader.map { key, value in

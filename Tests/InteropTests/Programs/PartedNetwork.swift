@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TestSupport
+
 /// Two network segments and a cable between them that can be unplugged, for one test alone.
 ///
 /// Every host is a network namespace of its own, and so is the switch with its two bridges, west
-/// and east. Each lives as long as one process that does nothing, which ends with the scene, or
+/// and east. Each lives as long as one process that does nothing, which ends with the test, or
 /// when this process ends and closes its input: nothing is left on the machine, and nothing in it
 /// has a name that another test could take.
 struct PartedNetwork {
@@ -13,10 +15,11 @@ struct PartedNetwork {
     let east: [Place]
     private let bridges: Place
 
-    fileprivate init(scene: Scene, west: Int, east: Int) async throws {
-        let switchPID = try await Self.namespace(scene, "switch")
+    /// Makes two segments with that many hosts each, joined.
+    init(west: Int, east: Int) throws {
+        let switchPID = try Self.namespace("switch")
         bridges = Place(entry: Self.entry(switchPID))
-        try await Self.ip(
+        try Self.ip(
             [
                 "link add name west type bridge", "link add name east type bridge",
                 "link add name cable0 type veth peer name cable1",
@@ -29,9 +32,9 @@ struct PartedNetwork {
         var hosts: [Place] = []
         for number in 1...(west + east) {
             let segment = number <= west ? "west" : "east"
-            let pid = try await Self.namespace(scene, "host\(number)")
+            let pid = try Self.namespace("host\(number)")
             let host = Place(host: "10.77.0.\(number)", entry: Self.entry(pid))
-            try await Self.ip(
+            try Self.ip(
                 [
                     "link add name port\(number) type veth peer name eth0 netns \(pid)",
                     "link set dev port\(number) master \(segment)",
@@ -39,7 +42,7 @@ struct PartedNetwork {
                 ],
                 in: bridges
             )
-            try await Self.ip(
+            try Self.ip(
                 [
                     "address add \(host.host)/24 dev eth0", "link set dev lo up",
                     "link set dev eth0 up",
@@ -53,17 +56,17 @@ struct PartedNetwork {
     }
 
     /// From now on nothing gets from one segment to the other, and nobody is told so.
-    func cut() async throws { try await Self.ip(["link set dev cable0 down"], in: bridges) }
+    func cut() throws { try Self.ip(["link set dev cable0 down"], in: bridges) }
 
-    func heal() async throws { try await Self.ip(["link set dev cable0 up"], in: bridges) }
+    func heal() throws { try Self.ip(["link set dev cable0 up"], in: bridges) }
 
     /// From now on no packet reaches the programs of a host, but what they send leaves it.
     ///
     /// `selector` narrows that down (ip-rule(8)).
     ///
     /// The rule stands before the one that hands packets to this host, which thus moves back.
-    func refuseArrivals(at host: Place, _ selector: String = "") async throws {
-        try await Self.ip(
+    func refuseArrivals(at host: Place, _ selector: String = "") throws {
+        try Self.ip(
             [
                 "rule add pref 100 lookup local",
                 "rule add pref 10 iif eth0 \(selector) blackhole",
@@ -74,12 +77,15 @@ struct PartedNetwork {
     }
 
     /// A new network namespace; the process that keeps it.
-    private static func namespace(_ scene: Scene, _ name: String) async throws -> Int32 {
-        let keeper = try Child("unshare", ["--net", "cat"], name: name)
-        scene.keep(keeper)
+    private static func namespace(_ name: String) throws -> Int32 {
+        let keeper = try TestProgram(installed: "unshare").start(
+            ["--net", "cat"],
+            input: .open,
+            name: name
+        )
         // It answers once it is in its namespace.
         keeper.write(Array("here\n".utf8))
-        try await keeper.output.first("\(name) to be there", within: .seconds(10)) {
+        try keeper.output.firstLine("\(name) to be there", within: .seconds(10)) {
             $0 == "here" ? () : nil
         }
         return keeper.pid
@@ -89,18 +95,14 @@ struct PartedNetwork {
         ["nsenter", "--net=/proc/\(pid)/ns/net"]
     }
 
-    private static func ip(_ commands: [String], in place: Place) async throws {
+    private static func ip(_ commands: [String], in place: Place) throws {
         let lines = commands.map { $0 + "\n" }.joined()
-        let done = try await place.run("ip", ["-batch", "-"], input: Array(lines.utf8))
+        let done = try TestProgram(installed: "ip").at(place).run(
+            ["-batch", "-"],
+            input: Array(lines.utf8)
+        )
         guard done.status == 0 else {
-            throw Child.StartError(description: "\(commands): \(done.errors)")
+            throw TestFailure("\(commands): \(done.errors)")
         }
-    }
-}
-
-extension Scene {
-    /// Makes two segments with that many hosts each, joined.
-    func partedNetwork(west: Int, east: Int) async throws -> PartedNetwork {
-        try await PartedNetwork(scene: self, west: west, east: east)
     }
 }

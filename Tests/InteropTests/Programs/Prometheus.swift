@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 /// A Prometheus that scrapes nodes and judges them by the project's alerts.
 final class Prometheus: Sendable {
@@ -31,17 +32,17 @@ final class Prometheus: Sendable {
         }
     }
 
-    let child: Child
-    private let port = FreePorts.one()
+    let program: RunningProgram
+    private let port = TestPort.next()
 
     /// Scrapes these nodes, and under another job those that `guide` tells it of.
-    fileprivate init(scraping nodes: [Pingd], guide: Pingd?, directory: URL) throws {
+    private init(scraping nodes: [NodeProcess], guide: NodeProcess?, directory: URL) throws {
         let targets = nodes.map { "'127.0.0.1:\($0.httpPort)'" }.joined(separator: ", ")
         let discovery = guide.map { Self.discovery(through: $0) } ?? ""
         let file = directory.appendingPathComponent("prometheus.yml")
         let configuration = """
             global: { scrape_interval: 200ms, scrape_timeout: 200ms, evaluation_interval: 200ms }
-            rule_files: ['\(Packaging.file("pingd.rules.yml"))']
+            rule_files: ['\(Installation.packagingFile("pingd.rules.yml"))']
             scrape_configs:
               - job_name: pingd
                 static_configs: [{ targets: [\(targets)] }]
@@ -49,8 +50,7 @@ final class Prometheus: Sendable {
 
             """
         try Data(configuration.utf8).write(to: file)
-        child = try Child(
-            "prometheus",
+        program = try TestProgram(installed: "prometheus").start(
             [
                 "--config.file=\(file.path)", "--storage.tsdb.path=\(directory.path)/data",
                 "--web.listen-address=127.0.0.1:\(port)", "--log.level=warn",
@@ -58,7 +58,7 @@ final class Prometheus: Sendable {
         )
     }
 
-    private static func discovery(through node: Pingd) -> String {
+    private static func discovery(through node: NodeProcess) -> String {
         """
           - job_name: found
             http_sd_configs: [{ url: '\(node.url)/sd/prometheus', refresh_interval: 500ms }]
@@ -69,7 +69,7 @@ final class Prometheus: Sendable {
     }
 
     /// What it answers to an expression now.
-    func query(_ expression: String) async throws -> [Series] {
+    func query(_ expression: String) throws -> [Series] {
         struct Answer: Decodable {
             struct Found: Decodable {
                 let result: [Series]
@@ -77,7 +77,7 @@ final class Prometheus: Sendable {
 
             let data: Found
         }
-        let asked = try await ask("query", ["--data-urlencode", "query=\(expression)"])
+        let asked = try ask("query", ["--data-urlencode", "query=\(expression)"])
         return try JSONDecoder().decode(Answer.self, from: Data(asked.utf8)).data.result
     }
 
@@ -86,35 +86,30 @@ final class Prometheus: Sendable {
         _ values: Double...,
         for expression: String,
         within limit: Duration = .seconds(20)
-    ) async throws {
-        try await eventually("\(expression) to be \(values)", within: limit) {
-            try await query(expression).compactMap(\.number).sorted() == values.sorted()
+    ) throws {
+        try eventually("\(expression) to be \(values)", within: limit) {
+            try query(expression).compactMap(\.number).sorted() == values.sorted()
         }
     }
 
-    func ask(_ path: String, _ arguments: [String] = []) async throws -> String {
+    func ask(_ path: String, _ arguments: [String] = []) throws -> String {
         let url = "http://127.0.0.1:\(port)/api/v1/\(path)"
-        let asked = try await Command.run(
-            "curl",
+        let asked = try TestProgram(installed: "curl").run(
             ["--silent", "--show-error", "--fail", "--get"] + arguments + [url]
         )
-        guard asked.status == 0 else { throw Child.StartError(description: asked.errors) }
+        guard asked.status == 0 else { throw TestFailure(asked.errors) }
         return asked.output
     }
 }
 
-extension Scene {
+extension Prometheus {
     /// Starts one and waits until it answers.
-    func prometheus(scraping nodes: [Pingd], guide: Pingd? = nil) async throws -> Prometheus {
-        let directory = try directory()
+    static func start(scraping nodes: [NodeProcess], guide: NodeProcess? = nil) throws -> Prometheus
+    {
+        let directory = try Temporary.folder()
         let prometheus = try Prometheus(scraping: nodes, guide: guide, directory: directory)
-        keep(prometheus.child)
-        try await eventually("Prometheus to answer", within: .seconds(30)) {
-            guard !prometheus.child.hasEnded else {
-                let said = prometheus.child.errors.elements().joined(separator: "\n")
-                throw Child.StartError(description: "Prometheus ended at its start: \(said)")
-            }
-            return (try? await prometheus.query("vector(1)"))?.count == 1
+        try prometheus.program.waitUntilReady {
+            (try? prometheus.query("vector(1)"))?.count == 1
         }
         return prometheus
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 /// A Serf agent, driven by the `serf` program as its users do.
 final class SerfAgent: Sendable {
@@ -14,17 +15,16 @@ final class SerfAgent: Sendable {
 
     let name: String
     let port: UInt16
-    let child: Child
+    let program: RunningProgram
     private let rpc: String
 
     var address: String { "127.0.0.1:\(port)" }
 
-    fileprivate init(name: String, port: UInt16, arguments: [String]) throws {
+    private init(name: String, port: UInt16, arguments: [String]) throws {
         self.name = name
         self.port = port
-        rpc = "127.0.0.1:\(FreePorts.one())"
-        child = try Child(
-            "serf",
+        rpc = "127.0.0.1:\(TestPort.next())"
+        program = try TestProgram(installed: "serf").start(
             [
                 "agent", "-node=\(name)", "-bind=127.0.0.1:\(port)", "-rpc-addr=\(rpc)",
                 "-profile=local", "-log-level=debug",
@@ -35,24 +35,24 @@ final class SerfAgent: Sendable {
 
     /// Runs `serf` with that command on this agent.
     @discardableResult
-    func run(_ command: String, _ arguments: [String] = []) async throws -> Command {
-        try await Command.run("serf", [command, "-rpc-addr=\(rpc)"] + arguments)
+    func run(_ command: String, _ arguments: [String] = []) throws -> TestProgram.Outcome {
+        try TestProgram(installed: "serf").run([command, "-rpc-addr=\(rpc)"] + arguments)
     }
 
-    func members() async throws -> [Member] {
+    func members() throws -> [Member] {
         struct Listed: Decodable {
             let members: [Member]
         }
-        let listed = try await run("members", ["-format=json"])
+        let listed = try run("members", ["-format=json"])
         guard listed.status == 0 else {
-            throw Child.StartError(description: "\(name): \(listed.errors)\(listed.output)")
+            throw TestFailure("\(name): \(listed.errors)\(listed.output)")
         }
         return try JSONDecoder().decode(Listed.self, from: Data(listed.output.utf8)).members
     }
 
     /// Lines of its log that hold those words.
     func said(_ words: String) -> [String] {
-        child.output.elements().filter { $0.contains(words) }
+        program.output.lines().filter { $0.contains(words) }
     }
 
     /// Waits until it lists that member in that state: alive, leaving, left or failed.
@@ -61,32 +61,27 @@ final class SerfAgent: Sendable {
         _ member: String,
         _ status: String,
         within limit: Duration = .untilSynced
-    ) async throws -> Member {
+    ) throws -> Member {
         var seen: Member?
         do {
-            try await eventually("\(member) \(status)", within: limit) {
-                seen = try await members().first { $0.name == member }
+            try eventually("\(member) \(status)", within: limit) {
+                seen = try members().first { $0.name == member }
                 return seen?.status == status
             }
         } catch {
             let last = seen.map { "\($0)" } ?? "no \(member)"
-            throw Child.StartError(description: "\(error); \(name) lists \(last)")
+            throw TestFailure("\(error); \(name) lists \(last)")
         }
         return seen!
     }
 }
 
-extension Scene {
+extension SerfAgent {
     /// Starts an agent with fast timings and waits until it answers.
-    func serf(_ name: String, _ arguments: [String] = []) async throws -> SerfAgent {
-        let agent = try SerfAgent(name: name, port: FreePorts.one(), arguments: arguments)
-        keep(agent.child)
-        try await eventually("\(name) to answer", within: .seconds(20)) {
-            guard !agent.child.hasEnded else {
-                let said = agent.child.output.elements().joined(separator: "\n")
-                throw Child.StartError(description: "\(name) ended at its start: \(said)")
-            }
-            return try await agent.run("info").status == 0
+    static func start(_ name: String, _ arguments: [String] = []) throws -> SerfAgent {
+        let agent = try SerfAgent(name: name, port: TestPort.next(), arguments: arguments)
+        try agent.program.waitUntilReady {
+            try agent.run("info").status == 0
         }
         return agent
     }

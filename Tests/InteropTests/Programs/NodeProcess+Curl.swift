@@ -2,9 +2,10 @@
 
 import Foundation
 import Glibc
+import TestSupport
 
-/// A pingd node, seen from outside: its process, its standard streams, its HTTP API.
-final class Pingd: Sendable {
+/// A node as the tests with real programs see it: through curl, which works in any namespace.
+extension NodeProcess {
     /// A member as `GET /members` shows it.
     struct Member: Decodable, Equatable {
         let name: String
@@ -40,76 +41,35 @@ final class Pingd: Sendable {
         let results: [Result]
     }
 
-    /// An HTTP status and body.
-    struct Answer {
-        let status: Int
-        let body: String
-
-        func decode<Body: Decodable>(_ type: Body.Type) throws -> Body {
-            guard status == 200 else {
-                throw Child.StartError(description: "HTTP \(status): \(body)")
-            }
-            return try JSONDecoder().decode(type, from: Data(body.utf8))
-        }
-    }
-
-    let name: String
-    let port: UInt16
-    let httpPort: UInt16
-    let place: Place
-    let child: Child
-    /// Whether its API speaks TLS.
-    private let isSecure: Bool
-
-    var address: String { place.endpoint(port) }
-    var url: String { "http\(isSecure ? "s" : "")://127.0.0.1:\(httpPort)" }
-
-    fileprivate init(
-        name: String,
-        place: Place,
-        port: UInt16,
-        httpPort: UInt16,
-        arguments: [String]
-    ) throws {
-        self.name = name
-        self.place = place
-        self.port = port
-        self.httpPort = httpPort
-        isSecure = arguments.contains("--http-tls-cert")
-        child = try place.start(
-            Installation.pingd,
-            [
-                "--name", name, "--bind", place.endpoint(port), "--http", "127.0.0.1:\(httpPort)",
-                "--profile", "local",
-            ] + arguments,
-            name: name
+    /// Starts a node with the fast timings of the profile `local`.
+    static func local(
+        _ name: String,
+        _ arguments: [String] = [],
+        at place: Place = .loopback,
+        port: UInt16 = TestPort.next(),
+        httpPort: UInt16 = TestPort.next()
+    ) throws -> NodeProcess {
+        let node = try NodeProcess(
+            name,
+            ["--profile", "local"] + arguments,
+            at: place,
+            port: port,
+            httpPort: httpPort
         )
+        // After its first request, it has all the descriptors that it keeps.
+        try node.program.waitUntilReady { (try? node.curl("/healthz"))?.status == 200 }
+        return node
     }
 
     /// Asks with curl, which is what users do.
-    func ask(
-        _ path: String,
-        _ arguments: [String] = [],
-        input: [UInt8] = [],
-        within limit: Duration = .seconds(30)
-    ) async throws -> Answer {
-        let asked = try await place.run(
-            "curl",
-            ["--silent", "--show-error", "--insecure", "--write-out", "\n%{http_code}\n"]
-                + arguments + [url + path],
-            input: input,
-            within: limit
-        )
-        var lines = asked.output.split(separator: "\n", omittingEmptySubsequences: false)
-        lines.removeLast()
-        guard let status = lines.popLast().flatMap({ Int($0) }), status > 0 else {
-            throw Child.StartError(description: "\(name): \(asked.errors)")
-        }
-        return Answer(status: status, body: lines.joined(separator: "\n"))
+    func curl(_ path: String, _ arguments: [String] = [], input: [UInt8] = []) throws
+        -> TestResponse
+    {
+        try TestResponse(curl: ["--insecure"] + arguments + [url + path], input: input, at: place)
     }
 
-    func members() async throws -> Members {
-        try await ask("/members").decode(Members.self)
+    func members() throws -> Members {
+        try curl("/members").decode(Members.self)
     }
 
     /// Waits until this node's view satisfies the condition; the API tells when it changes.
@@ -118,35 +78,35 @@ final class Pingd: Sendable {
         _ what: String,
         within limit: Duration = .untilSynced,
         until condition: (Members) -> Bool
-    ) async throws -> Members {
+    ) throws -> Members {
         let deadline = ContinuousClock.now + limit
-        var view = try await members()
+        var view = try members()
         while !condition(view) {
             guard ContinuousClock.now < deadline else {
                 let seen = view.members.map { "\($0.name) \($0.state)" }.joined(separator: ", ")
-                throw Child.StartError(description: "\(name) does not see \(what), but \(seen)")
+                throw TestFailure("\(name) does not see \(what), but \(seen)")
             }
-            view = try await ask("/members?after=\(view.version)&wait=2s").decode(Members.self)
+            view = try curl("/members?after=\(view.version)&wait=2s").decode(Members.self)
         }
         return view
     }
 
     /// Waits until this node sees exactly those members alive.
     @discardableResult
-    func sees(alive names: String..., within limit: Duration = .untilSynced) async throws
+    func sees(alive names: String..., within limit: Duration = .untilSynced) throws
         -> Members
     {
-        try await members("\(names) alive", within: limit) { $0.names("alive") == names.sorted() }
+        try members("\(names) alive", within: limit) { $0.names("alive") == names.sorted() }
     }
 
     /// Sends with a JSON body.
-    func send(json: String) async throws -> Sent {
-        try await ask("/send", ["--data", json]).decode(Sent.self)
+    func send(json: String) throws -> Sent {
+        try curl("/send", ["--data", json]).decode(Sent.self)
     }
 
     /// Sends those bytes as they are.
-    func send(_ bytes: [UInt8], to member: String) async throws -> Sent {
-        try await ask(
+    func send(_ bytes: [UInt8], to member: String) throws -> Sent {
+        try curl(
             "/send?to=\(member)",
             ["--header", "Content-Type: application/octet-stream", "--data-binary", "@-"],
             input: bytes
@@ -154,18 +114,18 @@ final class Pingd: Sendable {
     }
 
     /// The counters of `GET /self`.
-    func counters() async throws -> [String: UInt64] {
+    func counters() throws -> [String: UInt64] {
         struct Counted: Decodable {
             let counters: [String: UInt64]
         }
-        return try await ask("/self").decode(Counted.self).counters
+        return try curl("/self").decode(Counted.self).counters
     }
 
     /// Method and path of every operation that the node's own description has.
-    func operations() async throws -> [(method: String, path: String)] {
+    func operations() throws -> [(method: String, path: String)] {
         var operations: [(method: String, path: String)] = []
         var path = ""
-        for line in try await ask("/openapi.yaml").body.split(separator: "\n") {
+        for line in try curl("/openapi.yaml").body.split(separator: "\n") {
             if line.hasPrefix("components:") { break }
             let word = String(line.drop { $0 == " " }.prefix { $0 != ":" })
             switch line.count - line.drop(while: { $0 == " " }).count {
@@ -179,9 +139,9 @@ final class Pingd: Sendable {
     }
 
     /// Waits until a counter of what was dropped has grown.
-    func countsDrops(since before: [String: UInt64], within limit: Duration) async throws {
-        try await eventually("\(name) to count what it dropped", within: limit) {
-            try await counters().contains { name, count in
+    func countsDrops(since before: [String: UInt64], within limit: Duration) throws {
+        try eventually("\(name) to count what it dropped", within: limit) {
+            try counters().contains { name, count in
                 !name.hasPrefix("http-") && name.contains("drop") && count > before[name] ?? 0
             }
         }
@@ -189,48 +149,39 @@ final class Pingd: Sendable {
 
     /// Lines of the log above info.
     var warnings: [String] {
-        child.errors.elements().filter { line in
+        program.errors.lines().filter { line in
             ["warning", "error", "critical"].contains { line.localizedCaseInsensitiveContains($0) }
         }
     }
 
     /// Waits until the transcript holds that line.
-    func prints(_ line: String, from mark: Int = 0) async throws {
-        try await child.output.first("\"\(line)\" from \(name)", from: mark, within: .untilSynced) {
+    func prints(_ line: String, from mark: Int = 0) throws {
+        try program.output.firstLine("\"\(line)\" from \(name)", from: mark, within: .untilSynced) {
             $0 == line ? () : nil
         }
     }
 }
 
-extension Scene {
-    /// Starts a node and waits until it answers HTTP.
-    func pingd(
-        _ name: String,
-        _ arguments: [String] = [],
-        at place: Place = .loopback,
-        port: UInt16 = FreePorts.one(),
-        httpPort: UInt16 = FreePorts.one()
-    ) async throws -> Pingd {
-        let node = try Pingd(
-            name: name,
-            place: place,
-            port: port,
-            httpPort: httpPort,
-            arguments: arguments
-        )
-        keep(node.child)
-        try await eventually("\(name) to answer", within: .seconds(20)) {
-            guard !node.child.hasEnded else {
-                let said = node.child.errors.elements().joined(separator: "\n")
-                throw Child.StartError(description: "\(name) ended at its start: \(said)")
-            }
-            return (try? await node.ask("/healthz"))?.status == 200
+extension TestResponse {
+    /// The status and the body that curl gets.
+    init(curl arguments: [String], input: [UInt8] = [], at place: Place = .loopback) throws {
+        let words = ["--silent", "--show-error", "--write-out", "\n%{http_code}"] + arguments
+        let asked = try TestProgram(installed: "curl").at(place).run(words, input: input)
+        guard let status = Int(asked.output.suffix(3)), status > 0 else {
+            throw TestFailure(asked.errors)
         }
-        return node
+        let body = asked.output.utf8.dropLast(4)
+        self.init(status: status, body: String(decoding: body, as: UTF8.self))
+    }
+
+    /// Decodes the body of a 200.
+    func decode<Body: Decodable>(_ type: Body.Type) throws -> Body {
+        guard status == 200 else { throw TestFailure("HTTP \(status): \(body)") }
+        return try decoded()
     }
 }
 
-extension Pingd {
+extension NodeProcess {
     /// What `GET /messages` answers.
     struct Inbox: Decodable {
         struct Message: Decodable, Equatable {
@@ -244,20 +195,25 @@ extension Pingd {
     }
 
     /// Waits until the inbox holds that many messages, and gives all of it.
-    func inbox(holds count: Int) async throws -> [Inbox.Message] {
+    func inbox(holds count: Int) throws -> [Inbox.Message] {
         var all: [Inbox.Message] = []
         var after: UInt64 = 0
         let deadline = ContinuousClock.now + .untilSynced
         while all.count < count {
             guard ContinuousClock.now < deadline else {
-                throw Child.StartError(description: "\(name) has only \(all)")
+                throw TestFailure("\(name) has only \(all)")
             }
-            let page = try await ask("/messages?after=\(after)&wait=2s").decode(Inbox.self)
+            let page = try curl("/messages?after=\(after)&wait=2s").decode(Inbox.self)
             all += page.messages
             after = page.next - 1
         }
         return all
     }
+}
+
+extension Duration {
+    /// How long members may disagree: gossip can be lost, and only the next push/pull repairs that.
+    static let untilSynced: Duration = .seconds(75)
 }
 
 /// How long memberlist may take to call a silent member dead (protocol §9, §11, §16).

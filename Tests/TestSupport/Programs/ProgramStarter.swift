@@ -9,26 +9,21 @@ import Synchronization
 /// A new process has a copy of every descriptor in its parent's table until it runs its program. In
 /// that time, a socket that another test has closed would still listen, hold its port, or
 /// acknowledge data. This thread's table has only the three streams of the next program.
-package final class ProgramStarter: Sendable {
-    package struct Failure: Error, CustomStringConvertible {
-        package let description: String
-    }
-
+final class ProgramStarter: Sendable {
     /// The descriptors that become a program's standard streams.
-    package typealias Streams = (input: Int32, output: Int32, errors: Int32)
+    typealias Streams = (input: Int32, output: Int32, errors: Int32)
 
-    package static let shared = ProgramStarter()
+    static let shared = ProgramStarter()
 
     private struct Launch {
         let words: [String]
         let environment: [String: String]
-        let leadsGroup: Bool
     }
 
     /// The tests' end of the socket pair on which streams go to the thread; locked for one start.
     private let channel: Mutex<Int32>
     private let launch = Mutex<Launch?>(nil)
-    private let outcome = Mutex<Result<Int32, Failure>?>(nil)
+    private let outcome = Mutex<Result<Int32, TestFailure>?>(nil)
     private let isDone = DispatchSemaphore(value: 0)
 
     private init() {
@@ -42,24 +37,19 @@ package final class ProgramStarter: Sendable {
 
     /// Starts `path`, which is looked up in PATH if it has no slash.
     ///
-    /// The caller still owns `streams`. With `leadsGroup`, the program gets a new process group.
-    package func start(
+    /// The caller still owns `streams`.
+    func start(
         _ path: String,
         _ arguments: [String],
         environment: [String: String],
-        streams: Streams,
-        leadsGroup: Bool
+        streams: Streams
     ) throws -> Int32 {
-        let next = Launch(
-            words: [path] + arguments,
-            environment: environment,
-            leadsGroup: leadsGroup
-        )
+        let next = Launch(words: [path] + arguments, environment: environment)
         return try channel.withLock { channel in
             launch.withLock { $0 = next }
             var rights = Rights(streams)
             guard rights.transfer({ sendmsg(channel, $0, 0) }) else {
-                throw Failure(description: "\(path): its streams: errno \(errno)")
+                throw TestFailure("\(path): its streams: errno \(errno)")
             }
             isDone.wait()
             return try outcome.withLock { $0.take()! }.get()
@@ -67,7 +57,7 @@ package final class ProgramStarter: Sendable {
     }
 
     /// Waits for a program's end; returns the status as a shell does, 128 + n after signal n.
-    package static func wait(for process: Int32) -> Int32 {
+    static func wait(for process: Int32) -> Int32 {
         var status: Int32 = 0
         let ended = uninterrupted { waitpid(process, &status, 0) }
         precondition(ended == process, "waitpid: errno \(errno)")
@@ -103,7 +93,7 @@ package final class ProgramStarter: Sendable {
         _ = closeRange(0, UInt32(channel) - 1, 0)
     }
 
-    private static func spawn(_ launch: Launch, _ streams: [Int32]) -> Result<Int32, Failure> {
+    private static func spawn(_ launch: Launch, _ streams: [Int32]) -> Result<Int32, TestFailure> {
         var actions = posix_spawn_file_actions_t()
         var attributes = posix_spawnattr_t()
         posix_spawn_file_actions_init(&actions)
@@ -124,14 +114,13 @@ package final class ProgramStarter: Sendable {
         posix_spawnattr_setsigmask(&attributes, &signals)
         sigfillset(&signals)
         posix_spawnattr_setsigdefault(&attributes, &signals)
-        var flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
-        if launch.leadsGroup { flags |= POSIX_SPAWN_SETPGROUP }
+        let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
         posix_spawnattr_setflags(&attributes, Int16(flags))
         var process: Int32 = 0
         let code = posix_spawnp(&process, launch.words[0], &actions, &attributes, words, variables)
         guard code == 0 else {
             let reason = String(cString: strerror(code))
-            return .failure(Failure(description: "\(launch.words[0]): \(reason)"))
+            return .failure(TestFailure("\(launch.words[0]): \(reason)"))
         }
         return .success(process)
     }

@@ -1,20 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
+
 @testable import Wire
 
-/// Chance that repeats itself: xorshift64*, by Vigna.
-struct SeededGenerator: RandomNumberGenerator {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = (seed &<< 1) | 1 }
-
-    mutating func next() -> UInt64 {
-        state ^= state >> 12
-        state ^= state << 25
-        state ^= state >> 27
-        return state &* 0x2545_F491_4F6C_DD1D
-    }
-
+/// Random values for messages.
+extension SplitMix64 {
     mutating func below(_ count: Int) -> Int { Int.random(in: 0..<count, using: &self) }
 
     mutating func bool() -> Bool { Bool.random(using: &self) }

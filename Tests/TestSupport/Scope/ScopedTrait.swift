@@ -4,17 +4,17 @@ import Foundation
 import Synchronization
 package import Testing
 
-/// Runs a few tests at a time, each on threads that it may block.
+/// Runs a few tests at a time, each in a `TestScope` and on threads that it may block.
 ///
 /// Swift Testing starts all tests at once, on as many threads as the machine has cores. The tasks
 /// of nodes and servers share these threads: a test that blocks one may stop what it waits for.
-package struct ThreadPoolTrait: SuiteTrait, TestTrait, TestScoping {
+package struct ScopedTrait: SuiteTrait, TestTrait, TestScoping {
     package let isRecursive = true
 
     /// Four times the cores, since most tests wait for a socket, a program or a deadline; half as
     /// many beside real programs, which need the cores themselves.
     private static let turns = Turns(
-        limit: (runsEveryTest ? 2 : 4) * max(2, ProcessInfo.processInfo.activeProcessorCount)
+        limit: (TestRun.isFull ? 2 : 4) * max(2, ProcessInfo.processInfo.activeProcessorCount)
     )
 
     /// Lets the tests open more descriptors than the 1,024 that most shells permit.
@@ -29,9 +29,9 @@ package struct ThreadPoolTrait: SuiteTrait, TestTrait, TestScoping {
     }()
 
     /// How long a test may run before it counts as hanging.
-    private static let patience =
-        ProcessInfo.processInfo.environment["PINGD_LONG_TESTS"] == "1"
-        ? 3_600.0 : 900
+    private static let timeout: Double = TestRun.isLong ? 3_600 : 900
+
+    package func prepare(for test: Test) async throws { try await TestRun.select(test) }
 
     package func provideScope(
         for test: Test,
@@ -46,17 +46,24 @@ package struct ThreadPoolTrait: SuiteTrait, TestTrait, TestScoping {
         // A blocked thread cannot be cancelled, so a test that hangs ends the run, as in Go.
         let name = test.displayName ?? test.name
         let watchdog = DispatchWorkItem { fatalError("the test \"\(name)\" hangs") }
-        DispatchQueue.global().asyncAfter(deadline: .now() + Self.patience, execute: watchdog)
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.timeout, execute: watchdog)
         defer { watchdog.cancel() }
+        let start = ContinuousClock.now
+        defer { TestRun.note(test, took: start.duration(to: .now)) }
         try await TestLabel.$text.withValue(TestLabel.new()) {
-            try await withTaskExecutorPreference(ThreadPool.shared) { try await function() }
+            try await withTaskExecutorPreference(ThreadPool.shared) {
+                try await TestScope.run {
+                    try await IssueHandlingTrait.compactMapIssues(TestScope.explained)
+                        .provideScope(for: test, testCase: testCase, performing: function)
+                }
+            }
         }
     }
 }
 
-extension Trait where Self == ThreadPoolTrait {
+extension Trait where Self == ScopedTrait {
     /// Every suite has this trait; `TidyTests` look for it.
-    package static var threadPool: Self { Self() }
+    package static var scoped: Self { Self() }
 }
 
 /// Lets a limited number of tests run at once.

@@ -7,7 +7,7 @@ final class ThreadPool: TaskExecutor, @unchecked Sendable {
     static let shared = ThreadPool()
 
     /// How long a thread waits for its next job before it ends.
-    private static let patience = 2.0
+    private static let idleSeconds = 2.0
 
     // Guarded by `condition`.
     private var jobs: [UnownedJob] = []
@@ -38,7 +38,7 @@ final class ThreadPool: TaskExecutor, @unchecked Sendable {
     /// The oldest job; `nil` if none comes for a while.
     private func next() -> UnownedJob? {
         condition.withLock {
-            let deadline = Date(timeIntervalSinceNow: Self.patience)
+            let deadline = Date(timeIntervalSinceNow: Self.idleSeconds)
             idleThreads += 1
             defer { idleThreads -= 1 }
             while jobs.isEmpty {

@@ -4,10 +4,10 @@ package import Testing
 
 /// The cluster label of the nodes that a test starts.
 ///
-/// The system soon gives the port of a node that has ended to another one, while members of its
-/// cluster still gossip to it. Without labels, the clusters of two tests could become one.
+/// The system soon gives a port that it has chosen to another node, while members of the former
+/// node's cluster still gossip to it. Without labels, the clusters of two tests could become one.
 package enum TestLabel {
-    /// The label of the running test; `ThreadPoolTrait` sets it.
+    /// The label of the running test; `ScopedTrait` sets it.
     @TaskLocal package static var text = ""
 
     package static var bytes: [UInt8] { Array(text.utf8) }
