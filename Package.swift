@@ -11,14 +11,6 @@ let metrics: Target.Dependency = .product(name: "Metrics", package: "swift-metri
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 
-/// The page, styles and scripts of `Sources/Gateway/Dashboard`.
-let dashboard = [
-    "page.html",
-    "page.css", "status.css", "members.css", "stream.css", "send.css", "media.css",
-    "text.js", "ask.js", "cluster.js", "connection.js", "status.js", "figures.js", "chart.js",
-    "samples.js", "members.js", "member.js", "stream.js", "map.js", "send.js", "page.js",
-]
-
 func module(_ name: String, _ uses: Target.Dependency..., in path: String? = nil) -> Target {
     .target(name: name, dependencies: uses, path: path)
 }
@@ -90,11 +82,12 @@ let edges: [Target] = [
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", logging, deque,
         ],
-        // A link to the file at the top, so that the description that is served is that one.
-        resources: [.embedInCode("openapi.yaml")]
-            + dashboard.map { .embedInCode("Dashboard/\($0)") }
+        plugins: ["EmbedFiles"]
     ),
 ]
+
+let embedFiles: Target =
+    .plugin(name: "EmbedFiles", capability: .buildTool(), path: "scripts/embedding")
 
 let programs: [Target] = [
     .executableTarget(
@@ -180,6 +173,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
     ],
-    targets: core + cLibraries + edges + programs + testing,
+    targets: core + cLibraries + edges + programs + testing + [embedFiles],
     swiftLanguageModes: [.v6]
 )

@@ -21,17 +21,17 @@ struct DashboardPage: Sendable {
 
     /// Later styles count more than earlier ones, and scripts run in this order.
     private static let shared = DashboardPage(
-        frame: PackageResources.page_html,
+        frame: EmbeddedFiles.page_html,
         styles: [
-            PackageResources.page_css, PackageResources.status_css, PackageResources.members_css,
-            PackageResources.stream_css, PackageResources.send_css, PackageResources.media_css,
+            EmbeddedFiles.page_css, EmbeddedFiles.status_css, EmbeddedFiles.members_css,
+            EmbeddedFiles.stream_css, EmbeddedFiles.send_css, EmbeddedFiles.media_css,
         ],
         scripts: [
-            PackageResources.text_js, PackageResources.ask_js, PackageResources.cluster_js,
-            PackageResources.connection_js, PackageResources.status_js,
-            PackageResources.figures_js, PackageResources.chart_js, PackageResources.samples_js,
-            PackageResources.members_js, PackageResources.member_js, PackageResources.stream_js,
-            PackageResources.map_js, PackageResources.send_js, PackageResources.page_js,
+            EmbeddedFiles.text_js, EmbeddedFiles.ask_js, EmbeddedFiles.cluster_js,
+            EmbeddedFiles.connection_js, EmbeddedFiles.status_js,
+            EmbeddedFiles.figures_js, EmbeddedFiles.chart_js, EmbeddedFiles.samples_js,
+            EmbeddedFiles.members_js, EmbeddedFiles.member_js, EmbeddedFiles.stream_js,
+            EmbeddedFiles.map_js, EmbeddedFiles.send_js, EmbeddedFiles.page_js,
         ]
     )
 
@@ -153,7 +153,7 @@ struct DescriptionRoute: Sendable {
                 Response(
                     .ok,
                     fields: ["Content-Type": "application/yaml", "Cache-Control": "no-cache"],
-                    body: PackageResources.openapi_yaml
+                    body: EmbeddedFiles.openapi_yaml
                 )
             )
         }
