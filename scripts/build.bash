@@ -6,15 +6,30 @@
 # because the compiler reads each module once, all files together.
 whole_modules=(-Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2
     -Xswiftc -no-emit-module-separately-wmo -Xswiftc -disable-batch-mode)
-# No information for debuggers. The folder is not that of `swift build`: SwiftPM builds everything
-# anew when the options differ from the last ones.
-quick=(--scratch-path .build-quick -debug-info-format none "${whole_modules[@]}")
+# No information for debuggers, and no index of the system's modules. The folder is not that of
+# `swift build`: SwiftPM builds everything anew when the options differ from the last ones.
+quick=(--scratch-path .build-quick -debug-info-format none -Xswiftc -index-ignore-system-modules
+    "${whole_modules[@]}")
 
 # build_with OPTION...: swift build, without the remark for each module that it is read whole.
 build_with() {
     swift build "$@" | sed --unbuffered '/^remark: Incremental compilation has been disabled/d'
 }
 quick_build() { build_with "${quick[@]}" "$@"; }
+
+# refuse_warnings FOLDER: fails if that build had a warning about a file of the project.
+#
+# This reads the diagnostics that the compiler has saved for each module. With -warnings-as-errors,
+# the tests would build again all that scripts/demo has built without it.
+refuse_warnings() {
+    local warned
+    warned=$(find -H "$1" -name '*.dia' -exec grep --text --only-matching --no-filename \
+        --extended-regexp '/(Sources|Tests|scripts)/[[:alnum:]/+_-]+\.swift' {} + | sort --unique |
+        while read -r file; do [[ ! -e .$file ]] || echo "  ${file#/}"; done) || true
+    [[ -n $warned ]] || return 0
+    printf 'the compiler has warned about these files; touch one to see why:\n%s\n' "$warned" >&2
+    return 1
+}
 
 # For what is shipped and measured: optimised, with Swift's runtime in the program.
 release_folder=$(realpath --canonicalize-missing "${PINGD_SCRATCH:-.build-package}")
