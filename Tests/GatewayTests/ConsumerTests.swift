@@ -134,9 +134,10 @@ import Testing
     @Test func `a client that does not wait is answered while another one waits`() async throws {
         try await with { station in
             let waiting = try station.served.open("GET /messages?consumer=jobs&wait=60s")
-            var queues: [String: UInt64] = [:]
-            while queues["consumers-waiting"] != 1 {
-                queues = try station.served.ask("GET /self").decoded(SelfBody.self).queues
+            try await eventually {
+                try station.served.ask("GET /self").decoded(SelfBody.self).queues[
+                    "consumers-waiting"
+                ] == 1
             }
             #expect(try lease("consumer=jobs", station).messages.isEmpty)
             try send("a", station)
@@ -147,9 +148,10 @@ import Testing
     @Test func `a message goes to nobody who has disconnected`() async throws {
         try await with { station in
             func wait(for count: UInt64) throws {
-                var queues: [String: UInt64] = [:]
-                while queues["consumers-waiting"] != count {
-                    queues = try station.served.ask("GET /self").decoded(SelfBody.self).queues
+                try eventually {
+                    try station.served.ask("GET /self").decoded(SelfBody.self).queues[
+                        "consumers-waiting"
+                    ] == count
                 }
             }
             let request = "GET /messages?consumer=jobs&wait=60s"

@@ -18,10 +18,6 @@ import Testing
         )
     }
 
-    private func temporaryPath() -> String {
-        NSTemporaryDirectory() + "http-\(UUID().uuidString.prefix(8)).sock"
-    }
-
     @Test func `an address in use is refused`() async throws {
         try await withServer { server, _ in
             let port = UInt16(server.boundAddress.split(separator: ":").last!)!
@@ -74,7 +70,7 @@ import Testing
     }
 
     @Test func `a unix socket is for its owner alone, and goes with the server`() async throws {
-        let path = temporaryPath()
+        let path = Temporary.path()
         try await withServer(.unix(path: path)) { server, _ in
             #expect(server.boundAddress == "unix:\(path)")
             let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions]
@@ -87,7 +83,7 @@ import Testing
     }
 
     @Test func `a unix socket with several threads is served`() async throws {
-        try await withServer(.unix(path: temporaryPath())) {
+        try await withServer(.unix(path: Temporary.path())) {
             $0.threads = 2
         } _: { server, _ in
             let client = try TestConnection(server.boundAddress)
@@ -97,7 +93,7 @@ import Testing
     }
 
     @Test func `a unix socket on which somebody answers is occupied`() async throws {
-        let path = temporaryPath()
+        let path = Temporary.path()
         try await withServer(.unix(path: path)) { server, _ in
             #expect(throws: ServerStartError.unixPathOccupied(path)) {
                 _ = try start(.unix(path: path))
@@ -109,18 +105,8 @@ import Testing
     }
 
     @Test func `a unix socket that somebody left behind is taken over`() async throws {
-        let path = temporaryPath()
-        let socket = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        var address = sockaddr_un()
-        address.sun_family = sa_family_t(AF_UNIX)
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
-        let result = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(socket, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
-        try #require(result == 0)
-        close(socket)
+        let path = Temporary.path()
+        _ = try TestSocket(boundTo: "unix:" + path)
         try await withServer(.unix(path: path)) { server, _ in
             let client = try TestConnection(server.boundAddress)
             try client.send(hello)
@@ -129,7 +115,7 @@ import Testing
     }
 
     @Test func `a file that is no socket stays`() throws {
-        let path = temporaryPath()
+        let path = Temporary.path()
         try Data("precious".utf8).write(to: URL(filePath: path))
         defer { try? FileManager.default.removeItem(atPath: path) }
         #expect(throws: ServerStartError.unixPathOccupied(path)) {

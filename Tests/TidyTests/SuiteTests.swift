@@ -35,7 +35,7 @@ import Testing
         (["Process(", "posix_spawn"], "TestProgram"),
         (["socket(AF_"], "TestSocket"),
         (["Task.sleep", "Thread.sleep", "usleep(", "nanosleep(", "poll(nil"], "eventually"),
-        (["temporaryDirectory"], "Temporary"),
+        (["temporaryDirectory", "NSTemporaryDirectory"], "Temporary"),
         (["bindPort = 0"], "TestPort"),
     ])
     func `tests do such things only through TestSupport`(ways: [String], instead: String) {
