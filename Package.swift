@@ -144,7 +144,15 @@ let testing: [Target] = [
     tests("pingctl", "pingctl"),
     tests("pingsim", "pingsim"),
     tests("Example", "embedded-node", "calling-node", "pingd"),
-    tests("Fuzz", "WireSecurity", "Messaging", "HTTPServer", "MulticastDNS", data: ["Cases"]),
+    tests(
+        "Fuzz",
+        "WireSecurity",
+        "Messaging",
+        "HTTPServer",
+        "GatewayAPI",
+        "MulticastDNS",
+        data: ["Cases"]
+    ),
     tests("Released", "TestNodes", "pingd", "pingctl"),
     tests("Tidy"),
     tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),

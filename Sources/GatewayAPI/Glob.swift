@@ -1,45 +1,76 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A pattern of names: `*` matches any characters, `?` one, everything else itself.
+/// Patterns of names: `*` matches any characters, `?` one, everything else itself.
 ///
-/// `GET /members` chooses members by it, and `pingctl metrics` chooses metrics.
+/// `GET /members` chooses members by them, and `pingctl metrics` chooses metrics. All patterns are
+/// tried at once and without backtracking, 64 of their characters in one operation (Shift-And,
+/// after Baeza-Yates and Gonnet, 1992). So a request line full of patterns cannot occupy a thread.
 package struct Glob: Equatable, Sendable {
-    /// Longer patterns are refused, since matching takes time in proportion.
+    /// The longest pattern.
     package static let maximumBytes = 256
 
-    private let pattern: [UnicodeScalar]
-    /// The characters that a name needs at least.
-    private let least: Int
+    /// A pattern has one position for its start, and one behind each character but `*`.
+    private struct Positions: Equatable, Sendable {
+        var words: [UInt64] = []
+
+        mutating func insert(_ position: Int) {
+            while words.count <= position / 64 { words.append(0) }
+            words[position / 64] |= 1 << UInt64(position % 64)
+        }
+
+        subscript(word: Int) -> UInt64 { word < words.count ? words[word] : 0 }
+    }
+
+    private var count = 0
+    private var starts = Positions()
+    private var ends = Positions()
+    private var beforeStar = Positions()
+    private var behindQuestionMark = Positions()
+    private var behind: [Unicode.Scalar: Positions] = [:]
+
+    /// Has no pattern, and matches no name.
+    package init() {}
 
     /// `nil` for a pattern that is too long.
     package init?(_ pattern: String) {
-        guard pattern.utf8.count <= Self.maximumBytes else { return nil }
-        self.pattern = Array(pattern.unicodeScalars)
-        least = self.pattern.count { $0 != "*" }
+        guard add(pattern) else { return nil }
     }
 
-    package func matches(_ name: String) -> Bool {
-        let name = Array(name.unicodeScalars)
-        // A long pattern full of stars would be tried at each place of every short name.
-        guard name.count >= least else { return false }
-        var (place, at) = (0, 0)
-        // The position of the last star, and the end of what it matches so far.
-        var star: (place: Int, taken: Int)?
-        while at < name.count {
-            if place < pattern.count, pattern[place] == "*" {
-                star = (place, at)
-                place += 1
-            } else if place < pattern.count, pattern[place] == "?" || pattern[place] == name[at] {
-                place += 1
-                at += 1
-            } else if let last = star {
-                star = (last.place, last.taken + 1)
-                place = last.place + 1
-                at = last.taken + 1
-            } else {
-                return false
+    package var isEmpty: Bool { count == 0 }
+
+    /// Adds a pattern; returns false if it is too long.
+    package mutating func add(_ pattern: String) -> Bool {
+        guard pattern.utf8.count <= Self.maximumBytes else { return false }
+        var position = count
+        starts.insert(position)
+        for scalar in pattern.unicodeScalars {
+            if scalar != "*" { position += 1 }
+            switch scalar {
+            case "*": beforeStar.insert(position)
+            case "?": behindQuestionMark.insert(position)
+            default: behind[scalar, default: Positions()].insert(position)
             }
         }
-        return pattern[place...].allSatisfy { $0 == "*" }
+        ends.insert(position)
+        count = position + 1
+        return true
+    }
+
+    /// Whether one of the patterns matches the whole name.
+    package func matches(_ name: String) -> Bool {
+        var reached = ends.words.indices.map { starts[$0] }
+        for scalar in name.unicodeScalars {
+            let fitting = behind[scalar] ?? Positions()
+            var (carry, any): (UInt64, UInt64) = (0, 0)
+            for word in reached.indices {
+                let before = reached[word]
+                let advanced = (before << 1 | carry) & (fitting[word] | behindQuestionMark[word])
+                reached[word] = advanced | before & beforeStar[word]
+                carry = before >> 63
+                any |= reached[word]
+            }
+            guard any != 0 else { return false }
+        }
+        return zip(reached, ends.words).contains { $0 & $1 != 0 }
     }
 }

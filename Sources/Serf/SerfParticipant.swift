@@ -36,6 +36,7 @@ package struct SerfParticipant: Sendable {
     var pendingAnswers: [QueryKey: PendingAnswer] = [:]
     var responsesOnHold: [HeldResponse] = []
     var relayAllowance = RelayAllowance()
+    var filterAllowance = FilterAllowance()
     /// The coordinates of this node and of those that it has probed.
     package internal(set) var coordinates: CoordinateTable
     var nextReap: Instant

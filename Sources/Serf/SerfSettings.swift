@@ -48,6 +48,9 @@ enum SerfLimits {
     static let relays = 256
     /// Filters of one query.
     static let filters = 16
+    /// Units of `WorkBudget` for each byte of a query, and in addition for all queries of a second.
+    static let filterWorkPerByte = 16
+    static let filterWorkPerSecond = 4_000_000
     /// Steps of the program that an expression of a filter becomes.
     static let expressionSteps = 2_048
     /// Groups inside groups in an expression.

@@ -27,6 +27,8 @@ import Testing
         Target(name: "lane", check: LaneProperties.check),
         Target(name: "relay", check: RelayProperties.check),
         Target(name: "dns", check: DNSProperties.check),
+        Target(name: "filter", check: FilterProperties.check),
+        Target(name: "glob", check: GlobProperties.check),
     ]
 
     private static let folder = Repository.file("Tests/FuzzTests/Cases")

@@ -65,11 +65,11 @@ import Wire
     }
 
     @Test(arguments: ["", "a.b", #"\d+ [x] {2} (y|z)* ^$?"#, "Grüße\n"])
-    func `a filter for one value matches no other`(value: String) {
+    func `a filter for one value matches no other`(value: String) throws {
         let filter = QueryFilter.tag("zone", is: value)
-        #expect(filter.matches("n0", ["zone": value]))
+        #expect(try filter.matches("n0", ["zone": value]))
         for other in [value + "x", "x" + value, "axb"] {
-            #expect(!filter.matches("n0", ["zone": other]), "\(other)")
+            #expect(try !filter.matches("n0", ["zone": other]), "\(other)")
         }
     }
 
@@ -178,22 +178,64 @@ import Wire
         ("^[[:^alpha:][:upper:]]+$", "A1", true), ("a*?b", "aab", true),
     ])
     func `what is found`(expression: String, text: String, isFound: Bool) throws {
-        let parsed = try #require(TagExpression(expression), "\(expression)")
-        #expect(parsed.isFound(in: text) == isFound)
+        var budget = WorkBudget(SerfLimits.filterWorkPerSecond)
+        let parsed = try #require(try TagExpression(expression, within: &budget), "\(expression)")
+        #expect(try parsed.isFound(in: text, within: &budget) == isFound)
     }
 
     @Test(arguments: [
         "(", ")", "a)", "[a", "[b-a]", "[a-\\d]", "*", "a**", "a{1001}", "a{3,2}", "(?=a)", "(?!a)",
         "(?<!a)", "\\1", "\\Z", "\\", "\\p{Greek}", "[[:nothing:]]", "(?z)", "\\x{110000}", "\\xg1",
         "(?P<>a)", "((a{100}){100}){100}", String(repeating: "(", count: 500),
+        "((((){1000}){1000}){1000}){1000}a", "((x{0}){1000}){1000}", "((?:){40}){40}",
+        "(a{30}){40}",
+        String(repeating: "|", count: 100_000),
     ])
-    func `what is no expression here`(expression: String) {
-        #expect(TagExpression(expression) == nil)
+    func `what is no expression here`(expression: String) throws {
+        var budget = WorkBudget(SerfLimits.filterWorkPerSecond)
+        #expect(try TagExpression(expression, within: &budget) == nil)
+    }
+}
+
+/// The work that the filters of received queries may cause.
+@Suite(.scoped) struct FilterWorkTests {
+    private static let tags = ["role": "web", "long": String(repeating: "a", count: 400)]
+    private var serf = Sample.participant(knowing: 2, tags: tags)
+    private var queries: UInt32 = 0
+
+    /// Whether the application gets the query.
+    private mutating func isAsked(_ tag: String, _ expression: String, second: Int = 0) -> Bool {
+        queries += 1
+        var query = Query("load", from: 1, id: queries)
+        query.filters = [QueryFilter.tag(tag, expression: expression).encoded]
+        let outputs = serf.receive(query.message, at: .seconds(second))
+        #expect(outputs.first == .broadcast(query.message, .queries), "it is passed on in any case")
+        return outputs.contains { if case .query = $0 { true } else { false } }
     }
 
-    @Test func `an expression made to keep others busy ends at once`() throws {
-        let expression = try #require(TagExpression("^(a|a?)+(a*)*(a|aa)+b$"))
+    @Test(arguments: [
         // A backtracking engine tries more ways than there are atoms.
-        #expect(!expression.isFound(in: String(repeating: "a", count: 512)))
+        ("^(a|a?)+(a*)*(a|aa)+b$", false),
+        ("([" + String(repeating: #"\pN"#, count: 200) + "a]?){1000}$", true),
+        ("^([" + String(repeating: #"\pN"#, count: 200) + "a]?){1000}b", false),
+    ])
+    mutating func `an expensive expression gets its answer`(expression: String, isFound: Bool) {
+        #expect(isAsked("long", expression) == isFound)
+        #expect(serf.drops == [:])
+    }
+
+    @Test mutating func `empty groups count as work`() {
+        #expect(!isAsked("role", "(" + String(repeating: "()", count: 2_000) + "){1000}"))
+        #expect(serf.drops == [.filterLimit: 1])
+    }
+
+    @Test mutating func `a flood of expensive queries is cut off, and ordinary ones pass`() {
+        let expensive = "^(a?){1000}$"
+        let answers = (0..<50).map { _ in isAsked("long", expensive) }
+        let answered = answers.prefix { $0 }.count
+        #expect((1...3).contains(answered))
+        #expect(serf.drops == [.filterLimit: 50 - answered])
+        #expect(isAsked("role", "^(web|db)-?[0-9]*$"))
+        #expect(isAsked("long", expensive, second: 1))
     }
 }

@@ -43,13 +43,13 @@ import Wire
         return serf
     }
 
-    @Test func `filters match whom they match in Serf`() {
+    @Test func `filters match whom they match in Serf`() throws {
         let cases = Self.cases("filter")
         #expect(cases.count == 28)
         for vector in cases {
             let tags = vector["tags"].table.mapValues(\.text)
-            let matches = vector["filters"].list.allSatisfy { filter in
-                QueryFilter(Hex(filter.text).bytes)?.matches(vector["node"].name, tags) ?? false
+            let matches = try vector["filters"].list.allSatisfy { filter in
+                try QueryFilter(Hex(filter.text).bytes)?.matches(vector["node"].name, tags) ?? false
             }
             #expect(matches == vector["match"].bool, "\(vector["decoded"])")
         }

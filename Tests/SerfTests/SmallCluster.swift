@@ -76,3 +76,11 @@ extension Query {
 
     var message: [UInt8] { encoded(as: .query) }
 }
+
+extension QueryFilter {
+    /// With the work that one query may have in a quiet second.
+    func matches(_ name: MemberName, _ tags: [String: String]) throws -> Bool {
+        var budget = WorkBudget(SerfLimits.filterWorkPerSecond)
+        return try CompiledFilter(self, within: &budget).matches(name, tags, within: &budget)
+    }
+}

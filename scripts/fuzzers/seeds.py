@@ -283,11 +283,27 @@ def dns():
     yield head(b"\x84\0", 1, 1, 0, 4) + service + b"\0\x0c\0\1" + found
 
 
+def filters():
+    """An expression, a zero byte, and the value of a tag."""
+    for expression in [
+        r"^(web|db)-?[0-9]*$", r"(?i)\bw\w{1,30}\b", r"((a?){30}){30}b", r"((){10}){100}",
+        r"(?m:^[^\pN[:punct:]\x{e4}-\377]+$)|\Qa.b\E*", r"(?P<n>(?s).{2,}|\P{^Lu}){0,999}\z",
+    ]:
+        for value in ["web-12", "a" * 512]:
+            yield f"{expression}\0{value}".encode()
+
+
+def globs():
+    """A name, and a pattern in each further line."""
+    yield b"web-12\ndb-*\nweb-??"
+    yield b"a" * 250 + (b"\n" + b"*a" * 60 + b"b") * 8
+
+
 TARGETS = {
     "packet": packet, "stream": stream, "msgpack": msgpack, "lzw": lzw, "decrypt": decrypt,
     "http": http, "response": response, "request": request,
     "chunked": chunked, "target": target, "json": json_texts,
-    "lane": lane, "relay": relay, "dns": dns,
+    "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
 }
 
 

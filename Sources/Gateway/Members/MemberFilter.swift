@@ -9,7 +9,7 @@ struct MemberFilter: Equatable, Sendable {
     /// Any state when empty.
     private var states: Set<Member.State> = []
     /// Any name when empty; otherwise one pattern must match.
-    private var names: [Glob] = []
+    private var names = Glob()
     /// The values that each tag must have, by the bytes of its name.
     private var tags: [[UInt8]: Set<String>] = [:]
 
@@ -38,13 +38,12 @@ struct MemberFilter: Equatable, Sendable {
                 states.insert(state)
             }
         case "name":
-            guard let glob = Glob(pair.value) else {
+            guard names.add(pair.value) else {
                 throw .invalidRequest(
                     field: "name",
                     reason: "name must be a pattern of at most \(Glob.maximumBytes) bytes."
                 )
             }
-            names.append(glob)
         default:
             guard let tag = try Self.tag(in: pair) else { return false }
             require(tag: tag.name, tag.value)
@@ -83,9 +82,7 @@ struct MemberFilter: Equatable, Sendable {
 
     func includes(_ member: Member) -> Bool {
         guard states.isEmpty || states.contains(member.state) else { return false }
-        guard names.isEmpty || names.contains(where: { $0.matches(member.name) }) else {
-            return false
-        }
+        guard names.isEmpty || names.matches(member.name) else { return false }
         guard !tags.isEmpty else { return true }
         return MemberMetadata(member.metadata)?.hasTags(tags) == true
     }

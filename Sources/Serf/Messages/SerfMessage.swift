@@ -74,6 +74,8 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     case unknownAddress = "unknown-address"
     /// More relays than one member passes on in a second.
     case relayLimit = "relay-limit"
+    /// The filters of a query need more work than is left in this second.
+    case filterLimit = "filter-limit"
     /// An internal query that this node does not know.
     case unknownInternalQuery = "unknown-internal-query"
     /// The coordinate in an ack is implausible.

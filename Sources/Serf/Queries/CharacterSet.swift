@@ -23,6 +23,18 @@ struct CharacterSet: Sendable {
 
     var negated: CharacterSet { CharacterSet([.set(self)], negated: true) }
 
+    /// What `contains` takes at most, in the units of `WorkBudget`.
+    var work: Int {
+        let once = parts.reduce(1) { sum, part in
+            switch part {
+            case .range: sum + 2
+            case .set(let set): sum + set.work
+            case .category: sum + 8
+            }
+        }
+        return ignoresCase ? 3 * once + 48 : once
+    }
+
     func contains(_ scalar: Unicode.Scalar) -> Bool {
         var isIn = holds(scalar)
         if ignoresCase, !isIn { isIn = Self.otherCases(of: scalar).contains(where: holds) }

@@ -14,8 +14,10 @@ struct ExpressionParser {
     /// The expression is not valid.
     private struct Invalid: Error {}
 
-    private static let mostRepetitions = 1_000
+    static let mostRepetitions = 1_000
 
+    /// The sets that the nodes refer to.
+    private(set) var sets: [CharacterSet] = []
     private let text: [Unicode.Scalar]
     private var place = 0
     private var flags = Flags()
@@ -38,9 +40,12 @@ struct ExpressionParser {
     }
 
     private mutating func skip(_ expected: String) -> Bool {
-        let expected = Array(expected.unicodeScalars)
-        guard text[place...].starts(with: expected) else { return false }
-        place += expected.count
+        var end = place
+        for scalar in expected.unicodeScalars {
+            guard end < text.count, text[end] == scalar else { return false }
+            end += 1
+        }
+        place = end
         return true
     }
 
@@ -71,8 +76,8 @@ struct ExpressionParser {
     private mutating func atom() throws(Invalid) -> ExpressionNode? {
         switch try take() {
         case "(": return try group()
-        case "[": return .characters(try bracket())
-        case ".": return .characters(flags.dotTakesNewline ? .any : .anyButNewline)
+        case "[": return characters(try bracket())
+        case ".": return characters(flags.dotTakesNewline ? .any : .anyButNewline)
         case "^": return .anchor(flags.isMultiline ? .lineStart : .textStart)
         case "$": return .anchor(flags.isMultiline ? .lineEnd : .textEnd)
         case "\\": return try escape()
@@ -81,8 +86,13 @@ struct ExpressionParser {
         }
     }
 
-    private func literal(_ scalar: Unicode.Scalar) -> ExpressionNode {
-        .characters(CharacterSet([.range(scalar...scalar)], ignoringCase: flags.ignoresCase))
+    private mutating func characters(_ set: CharacterSet) -> ExpressionNode {
+        sets.append(set)
+        return .characters(sets.count - 1)
+    }
+
+    private mutating func literal(_ scalar: Unicode.Scalar) -> ExpressionNode {
+        characters(CharacterSet([.range(scalar...scalar)], ignoringCase: flags.ignoresCase))
     }
 
     private mutating func group() throws(Invalid) -> ExpressionNode? {
@@ -176,7 +186,7 @@ struct ExpressionParser {
         default: break
         }
         if let set = try escapedClass() {
-            return .characters(CharacterSet([.set(set)], ignoringCase: flags.ignoresCase))
+            return characters(CharacterSet([.set(set)], ignoringCase: flags.ignoresCase))
         }
         return literal(try escapedCharacter())
     }

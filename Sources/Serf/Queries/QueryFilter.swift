@@ -54,13 +54,31 @@ package enum QueryFilter: Equatable, Sendable {
         }
         return writer.bytes
     }
+}
+
+/// A filter that is ready to be applied to many members.
+enum CompiledFilter {
+    case names([MemberName])
+    /// An expression that is not valid matches no member.
+    case tag(String, TagExpression?)
+
+    init(_ filter: QueryFilter, within budget: inout WorkBudget) throws(DropReason) {
+        switch filter {
+        case .names(let names): self = .names(names)
+        case .tag(let tag, let text): self = .tag(tag, try TagExpression(text, within: &budget))
+        }
+    }
 
     /// Whether a member with this name and these tags is asked; a tag that is not set is empty.
-    package func matches(_ name: MemberName, _ tags: [String: String]) -> Bool {
+    func matches(
+        _ name: MemberName,
+        _ tags: [String: String],
+        within budget: inout WorkBudget
+    ) throws(DropReason) -> Bool {
         switch self {
         case .names(let names): names.contains(name)
         case .tag(let tag, let expression):
-            TagExpression(expression)?.isFound(in: tags[tag] ?? "") ?? false
+            try expression?.isFound(in: tags[tag] ?? "", within: &budget) ?? false
         }
     }
 }

@@ -15,7 +15,7 @@ extension SerfParticipant {
         guard queryClock.witness(query.time) else { throw .impossibleTime }
         try queries.insert(query.id, size: 1, at: query.time, clock: queryClock.time)
         if query.isPassedOn { outputs.append(.broadcast(message, .queries)) }
-        guard matches(query.filters) else { return }
+        guard try matches(query.filters, bytes: message.count, at: now) else { return }
         if query.wantsAck { respond(nil, to: query, at: now) }
         if query.name.text.utf8.starts(with: InternalQuery.prefix.utf8) {
             try answerInternal(query, at: now)
@@ -24,11 +24,21 @@ extension SerfParticipant {
         }
     }
 
-    private func matches(_ filters: [[UInt8]]) -> Bool {
+    /// `bytes` is the size of the whole query.
+    private mutating func matches(_ filters: [[UInt8]], bytes: Int, at now: Instant)
+        throws(DropReason) -> Bool
+    {
         guard !filters.isEmpty else { return true }
         guard filters.count <= SerfLimits.filters else { return false }
-        let tags = table[name]?.tags ?? [:]
-        return filters.allSatisfy { QueryFilter($0)?.matches(name, tags) ?? false }
+        let (name, tags) = (name, table[name]?.tags ?? [:])
+        return try filterAllowance.grant(bytes: bytes, at: now) { (budget) throws(DropReason) in
+            for encoded in filters {
+                guard let filter = QueryFilter(encoded),
+                    try CompiledFilter(filter, within: &budget).matches(name, tags, within: &budget)
+                else { return false }
+            }
+            return true
+        }
     }
 
     // MARK: Answers

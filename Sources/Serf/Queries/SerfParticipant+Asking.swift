@@ -28,9 +28,7 @@ extension SerfParticipant {
         guard message.count <= settings.queryBytes else {
             throw .tooLong(bytes: message.count, limit: settings.queryBytes)
         }
-        let expected = table.values.filter {
-            $0.endedAt == nil && question.matches($0)
-        }
+        let expected = question.matching(table.values.filter { $0.endedAt == nil })
         let running = RunningQuery(
             waitsForAcks: question.name == InternalQuery.ping,
             expected: Set(expected.map(\.name)),
@@ -126,8 +124,17 @@ package struct Question: Equatable, Sendable {
     /// name is to be refused.
     package var isInternal: Bool { name.text.utf8.starts(with: InternalQuery.prefix.utf8) }
 
-    func matches(_ member: SerfMember) -> Bool {
-        filters.allSatisfy { $0.matches(member.name, member.tags) }
+    /// The members that all filters match.
+    ///
+    /// This node's own filters only name a value, so their work needs no limit.
+    func matching(_ members: [SerfMember]) -> [SerfMember] {
+        var budget = WorkBudget(.max)
+        return filters.reduce(members) { members, filter in
+            let compiled = try? CompiledFilter(filter, within: &budget)
+            return members.filter {
+                (try? compiled?.matches($0.name, $0.tags, within: &budget)) == true
+            }
+        }
     }
 }
 

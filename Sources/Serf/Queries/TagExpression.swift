@@ -6,11 +6,13 @@
 /// Expressions come from the network, and a backtracking engine could be kept busy for hours. This
 /// one follows all alternatives at once, as in Thompson's "Regular Expression Search Algorithm"
 /// (1968). Scripts such as `\p{Greek}` are not known, and make an expression invalid.
+///
+/// Compiling and searching take their work from a `WorkBudget`, and throw when it is used up.
 struct TagExpression: Sendable {
     /// One step of the program; numbers are those of other steps.
     enum Step: Sendable {
-        /// Takes a character of the set, and goes on with the next step.
-        case take(CharacterSet)
+        /// Takes a character of the set with that index, and goes on with the next step.
+        case take(Int)
         /// Goes on with the next step if the anchor matches at the present place.
         case assert(Anchor)
         /// Goes on with both.
@@ -23,32 +25,47 @@ struct TagExpression: Sendable {
         case textStart, textEnd, lineStart, lineEnd, wordBoundary, noWordBoundary
     }
 
+    /// The work of parsing one byte.
+    private static let parsingWork = 32
+    /// The work of one step for one character.
+    private static let stepWork = 2
+
     private let steps: [Step]
+    private let sets: [CharacterSet]
 
     /// `nil` if the expression is not valid, or too large.
-    init?(_ text: String) {
+    init?(_ text: String, within budget: inout WorkBudget) throws(DropReason) {
+        try budget.spend(text.utf8.count * Self.parsingWork)
         var parser = ExpressionParser(text)
         guard let node = parser.parse() else { return nil }
         var program = ExpressionProgram()
-        program.add(node)
+        try program.add(node, within: &budget)
         guard !program.isTooLarge else { return nil }
         steps = program.steps + [.found]
+        sets = parser.sets
     }
 
     /// Whether the expression matches somewhere in the text.
-    func isFound(in text: String) -> Bool {
+    func isFound(in text: String, within budget: inout WorkBudget) throws(DropReason) -> Bool {
+        try budget.spend(text.utf8.count + steps.count + sets.count)
         let scalars = Array(text.unicodeScalars)
         var present = StepSet(steps.count)
         var next = StepSet(steps.count)
+        // A repetition puts one set into many steps; the set is asked once for each character.
+        var answers = [(place: Int, contains: Bool)](repeating: (-1, false), count: sets.count)
         for place in 0...scalars.count {
             // A match may begin at any place.
             if follow(0, at: place, in: scalars, &present) { return true }
+            try budget.spend(Self.stepWork * present.numbers.count)
             guard place < scalars.count else { return false }
             next.removeAll()
             for number in present.numbers {
-                guard case .take(let set) = steps[number], set.contains(scalars[place]) else {
-                    continue
+                guard case .take(let set) = steps[number] else { continue }
+                if answers[set].place != place {
+                    try budget.spend(sets[set].work)
+                    answers[set] = (place, sets[set].contains(scalars[place]))
                 }
+                guard answers[set].contains else { continue }
                 if follow(number + 1, at: place + 1, in: scalars, &next) { return true }
             }
             swap(&present, &next)
@@ -64,15 +81,20 @@ struct TagExpression: Sendable {
         in text: [Unicode.Scalar],
         _ reached: inout StepSet
     ) -> Bool {
-        var waiting = [first]
-        while let number = waiting.popLast() {
-            guard reached.insert(number) else { continue }
+        // The steps that this call adds are its queue.
+        var position = reached.numbers.count
+        reached.insert(first)
+        while position < reached.numbers.count {
+            let number = reached.numbers[position]
+            position += 1
             switch steps[number] {
             case .take: continue
             case .assert(let anchor):
-                if anchor.holds(at: place, in: text) { waiting.append(number + 1) }
-            case .fork(let one, let other): waiting += [other, one]
-            case .jump(let target): waiting.append(target)
+                if anchor.holds(at: place, in: text) { reached.insert(number + 1) }
+            case .fork(let one, let other):
+                reached.insert(one)
+                reached.insert(other)
+            case .jump(let target): reached.insert(target)
             case .found: return true
             }
         }
@@ -87,11 +109,10 @@ private struct StepSet {
 
     init(_ count: Int) { isReached = [Bool](repeating: false, count: count) }
 
-    mutating func insert(_ number: Int) -> Bool {
-        guard !isReached[number] else { return false }
+    mutating func insert(_ number: Int) {
+        guard !isReached[number] else { return }
         isReached[number] = true
         numbers.append(number)
-        return true
     }
 
     mutating func removeAll() {
@@ -121,50 +142,65 @@ extension TagExpression.Anchor {
 
 /// Turns a parsed expression into steps.
 struct ExpressionProgram {
-    private(set) var steps: [TagExpression.Step] = []
-    /// Set when there are more steps than allowed; nothing is added any more.
-    private(set) var isTooLarge = false
+    /// The work of one visit of a node.
+    private static let nodeWork = 8
 
-    mutating func add(_ node: ExpressionNode) {
-        guard !isTooLarge else { return }
+    private(set) var steps: [TagExpression.Step] = []
+    /// Set when there are more steps or repetitions than allowed; nothing is added any more.
+    private(set) var isTooLarge = false
+    /// How often the present node may still be repeated; as in Go, nested counts are multiplied.
+    private var repetitions = ExpressionParser.mostRepetitions
+
+    /// Each visit of a node is work, also that of an empty group, which adds no step.
+    mutating func add(_ node: ExpressionNode, within budget: inout WorkBudget) throws(DropReason) {
+        try budget.spend(Self.nodeWork)
         switch node {
         case .characters(let set): append(.take(set))
         case .anchor(let anchor): append(.assert(anchor))
-        case .sequence(let nodes): for node in nodes { add(node) }
-        case .choice(let nodes): addChoice(nodes[...])
+        case .sequence(let nodes):
+            for node in nodes where !isTooLarge { try add(node, within: &budget) }
+        case .choice(let nodes): try addChoice(nodes, &budget)
         case .repetition(let node, let least, let most):
-            for _ in 0..<least where !isTooLarge { add(node) }
-            if let most {
-                addOptional(node, times: most - least)
-            } else {
-                let start = steps.count
-                append(.jump(0))
-                add(node)
-                append(.jump(start))
-                steps[start] = .fork(start + 1, steps.count)
-            }
+            let (allowed, count) = (repetitions, max(1, most ?? least))
+            if count > allowed { isTooLarge = true }
+            repetitions /= count
+            defer { repetitions = allowed }
+            for _ in 0..<least where !isTooLarge { try add(node, within: &budget) }
+            try addOptional(node, times: most.map { $0 - least }, &budget)
         }
     }
 
-    private mutating func addChoice(_ nodes: ArraySlice<ExpressionNode>) {
-        guard let first = nodes.first else { return }
-        guard nodes.count > 1 else { return add(first) }
-        let start = steps.count
-        append(.jump(0))
-        add(first)
-        let end = steps.count
-        append(.jump(0))
-        steps[start] = .fork(start + 1, steps.count)
-        addChoice(nodes.dropFirst())
-        steps[end] = .jump(steps.count)
+    private mutating func addChoice(
+        _ nodes: [ExpressionNode],
+        _ budget: inout WorkBudget
+    ) throws(DropReason) {
+        var exits: [Int] = []
+        for node in nodes.dropLast() {
+            guard !isTooLarge else { return }
+            let start = steps.count
+            append(.jump(0))
+            try add(node, within: &budget)
+            exits.append(steps.count)
+            append(.jump(0))
+            steps[start] = .fork(start + 1, steps.count)
+        }
+        if let last = nodes.last { try add(last, within: &budget) }
+        for exit in exits { steps[exit] = .jump(steps.count) }
     }
 
-    private mutating func addOptional(_ node: ExpressionNode, times: Int) {
+    /// `times` is `nil` if there is no limit.
+    private mutating func addOptional(
+        _ node: ExpressionNode,
+        times: Int?,
+        _ budget: inout WorkBudget
+    ) throws(DropReason) {
         var starts: [Int] = []
-        for _ in 0..<times where !isTooLarge {
-            starts.append(steps.count)
+        for _ in 0..<(times ?? 1) where !isTooLarge {
+            let start = steps.count
+            starts.append(start)
             append(.jump(0))
-            add(node)
+            try add(node, within: &budget)
+            if times == nil { append(.jump(start)) }
         }
         for start in starts { steps[start] = .fork(start + 1, steps.count) }
     }
@@ -177,7 +213,8 @@ struct ExpressionProgram {
 
 /// A part of an expression.
 indirect enum ExpressionNode: Sendable {
-    case characters(CharacterSet)
+    /// The index of one of the parser's `sets`.
+    case characters(Int)
     case anchor(TagExpression.Anchor)
     case sequence([ExpressionNode])
     case choice([ExpressionNode])
