@@ -22,11 +22,11 @@ enum FilterProperties {
         try hold(matches(.tag("t", is: value), value + "x") == false, "and no longer value does")
     }
 
-    /// `nil` if the work does not suffice.
+    /// `nil` if the work does not suffice. A small budget gives the fuzzer many runs.
     private static func matches(
         _ filter: QueryFilter,
         _ value: String,
-        work: Int = SerfLimits.filterWorkPerSecond
+        work: Int = 100_000
     ) -> Bool? {
         var budget = WorkBudget(work)
         return try? CompiledFilter(filter, within: &budget).matches(

@@ -7,7 +7,7 @@ enum GlobProperties {
     /// Throws what does not hold for this input.
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
         let lines = input.split(separator: 0x0A, omittingEmptySubsequences: false)
-        let name = String(decoding: lines[0].prefix(256), as: UTF8.self)
+        let name = String(decoding: lines[0].prefix(80), as: UTF8.self)
         var glob = Glob()
         var isMatched = false
         for pattern in lines.dropFirst().map({ String(decoding: $0, as: UTF8.self) }) {

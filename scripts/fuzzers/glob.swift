@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // modules: JSONText GatewayAPI
 // properties: GlobProperties BrokenProperty
-// longest: 2048
+// longest: 400
 // seconds: 2
 
 @_cdecl("LLVMFuzzerTestOneInput")

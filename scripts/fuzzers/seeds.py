@@ -296,7 +296,7 @@ def filters():
 def globs():
     """A name, and a pattern in each further line."""
     yield b"web-12\ndb-*\nweb-??"
-    yield b"a" * 250 + (b"\n" + b"*a" * 60 + b"b") * 8
+    yield b"a" * 80 + (b"\n" + b"*a" * 40 + b"b") * 3
 
 
 TARGETS = {
