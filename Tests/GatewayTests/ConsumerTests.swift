@@ -134,7 +134,7 @@ import Testing
     @Test func `a client that does not wait is answered while another one waits`() async throws {
         try await with { station in
             let waiting = try station.served.open("GET /messages?consumer=jobs&wait=60s")
-            try await eventually {
+            try eventually {
                 try station.served.ask("GET /self").decoded(SelfBody.self).queues[
                     "consumers-waiting"
                 ] == 1

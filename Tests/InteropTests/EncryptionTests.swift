@@ -34,8 +34,7 @@ extension RealPrograms {
 
         @Test func `a key is replaced while both run`() throws {
             let (old, new) = (Self.key(1), Self.key(2, bytes: 32))
-            let file = NSTemporaryDirectory() + "keyring-\(UUID().uuidString)"
-            defer { try? FileManager.default.removeItem(atPath: file) }
+            let file = Temporary.path()
             try Self.write([old], to: file)
             let swift = try NodeProcess.local("swift1", ["--keyring", file])
             let go = try GoPeer.start("go1", ["-key", old, "-join", swift.address])

@@ -34,14 +34,22 @@ enum Cluster {
     static func pair() async throws -> (Node, Node) {
         let first = try await node("first")
         let second = try await node("second")
-        let report = await second.join([first.boundAddress])
-        #expect(report == JoinReport(contacted: 1, failures: []))
-        try await first.waits { $0.member(named: "second")?.state == .alive }
+        try await second.joins(first)
         return (first, second)
     }
 }
 
 extension Node {
+    /// Joins the first of `members`, and returns when all of them know this node.
+    ///
+    /// `join` returns before that, and a member ignores the leave of a node that it does not know.
+    func joins(_ members: Node...) async throws {
+        let report = await join([members[0].boundAddress])
+        #expect(report == JoinReport(contacted: 1, failures: []))
+        let name = snapshot.localName
+        for member in members { try await member.waits { $0.member(named: name)?.state == .alive } }
+    }
+
     /// Returns when the members are as `wanted` says.
     func waits(until wanted: @escaping @Sendable (MemberSnapshot) -> Bool) async throws {
         let (published, continuation) = AsyncStream<Void>.makeStream()

@@ -102,7 +102,7 @@ import Testing
         let first = try await Cluster.node("first")
         let events = first.events
         let second = try await Cluster.node("second")
-        _ = await second.join([first.boundAddress])
+        try await second.joins(first)
         try await second.leave()
         let names = try await within {
             var seen: [String] = []

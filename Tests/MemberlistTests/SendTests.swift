@@ -86,7 +86,7 @@ import Wire
             _ = try await first.send([1], to: .named(["second", "nobody"]))
         }
         let third = try await Cluster.node("third")
-        _ = await third.join([first.boundAddress])
+        try await third.joins(first, second)
         try await third.leave()
         await third.shutdown()
         try await first.waits { $0.member(named: "third")?.state == .left }

@@ -70,7 +70,7 @@ import Wire
         _ = try await plain.broadcast(event.encoded(as: .event))
         _ = try await plain.broadcast(LeaveIntent(time: 70, node: "x").encoded(as: .leave))
         let second = try await member("second", late)
-        #expect(await second.join([first.boundAddress]).contacted == 1)
+        try await second.joins(first)
         #expect(late.events.withLock { $0 } == [event])
         let messages = plain.messages
         try await second.leave()
