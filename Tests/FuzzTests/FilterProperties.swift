@@ -22,7 +22,7 @@ enum FilterProperties {
         try hold(matches(.tag("t", is: value), value + "x") == false, "and no longer value does")
     }
 
-    /// `nil` if the work does not suffice. A small budget gives the fuzzer many runs.
+    /// `nil` if the work does not suffice; a small budget gives the fuzzer many runs.
     private static func matches(
         _ filter: QueryFilter,
         _ value: String,

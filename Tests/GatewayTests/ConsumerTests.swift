@@ -135,9 +135,8 @@ import Testing
         try await with { station in
             let waiting = try station.served.open("GET /messages?consumer=jobs&wait=60s")
             try eventually {
-                try station.served.ask("GET /self").decoded(SelfBody.self).queues[
-                    "consumers-waiting"
-                ] == 1
+                let me: SelfBody = try station.served.ask("GET /self").decoded()
+                return me.queues["consumers-waiting"] == 1
             }
             #expect(try lease("consumer=jobs", station).messages.isEmpty)
             try send("a", station)
@@ -149,9 +148,8 @@ import Testing
         try await with { station in
             func wait(for count: UInt64) throws {
                 try eventually {
-                    try station.served.ask("GET /self").decoded(SelfBody.self).queues[
-                        "consumers-waiting"
-                    ] == count
+                    let me: SelfBody = try station.served.ask("GET /self").decoded()
+                    return me.queues["consumers-waiting"] == count
                 }
             }
             let request = "GET /messages?consumer=jobs&wait=60s"
