@@ -167,6 +167,13 @@ for target in core + edges + programs + testing {
     ]
 }
 
+/// The test targets that `scripts/test --targets` has chosen; nil for all.
+let chosenTests: [String]? = Context.environment["PINGD_TEST_TARGETS"]?.split(separator: ",")
+    .map(String.init)
+let builtForTests: [Target] = testing.filter {
+    !$0.isTest || chosenTests?.contains($0.name) ?? true
+}
+
 let package = Package(
     name: "pingd",
     products: [
@@ -181,6 +188,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
     ],
-    targets: core + cLibraries + edges + programs + testing + [embedFiles],
+    targets: core + cLibraries + edges + programs + builtForTests + [embedFiles],
     swiftLanguageModes: [.v6]
 )
