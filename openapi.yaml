@@ -119,6 +119,9 @@ paths:
 
         A dead member stays in the list for 72 h (`--keep-dead`), and one that left for 24 h
         (`--keep-left`), unless it comes back. The list has at most 10,000 of them, the latest.
+
+        `complete` is false while the node has not found its cluster. Do not take the list for the
+        whole cluster then. Operations that need all members respond with 503 `members-not-known`.
       tags: [cluster]
       parameters:
         - name: state
@@ -171,6 +174,7 @@ paths:
               example:
                 self: node1
                 version: 17
+                complete: true
                 counts: { alive: 2, suspect: 0, dead: 0, left: 0 }
                 members:
                   - name: node1
@@ -261,6 +265,7 @@ paths:
                 retryable: false
                 members: [node7]
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
   /sd/prometheus:
@@ -276,7 +281,10 @@ paths:
           become `_`.
 
         Dead members are included as long as they are listed, so that Prometheus reports them as
-        down. Members that left are included only if `state` names that state.
+        down, unless another member has taken their address. Members that left are included only if
+        `state` names that state.
+
+        A node that has not found its cluster responds with 503, so Prometheus keeps its targets.
       tags: [cluster]
       parameters:
         - name: port
@@ -329,6 +337,7 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
   /members/{name}/forget:
@@ -492,6 +501,7 @@ paths:
                 retryable: false
                 members: [node7]
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
   /send:
@@ -737,7 +747,9 @@ paths:
         '503':
           description: >-
             `node-stopped` or `node-unresponsive`; `server-busy` or `shutting-down`;
-            `no-live-member`: no live member can own the key.
+            `no-live-member`: no live member can own the key; `members-not-known`: the node has not
+            found its cluster yet.
+          headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -809,12 +821,12 @@ paths:
         microseconds, so they are higher than before unless the clock was set back. With
         `--data-dir`, the inbox is on disk and the numbers continue.
 
-        **Repetitions.** A message arrives as often as it was sent. A broadcast is gossiped several
-        times, and the node removes repetitions that it recognises. These have the same bytes and
-        address, come within 10 s, and are in a packet that only gossip makes, as all broadcasts of
-        pingd are. If another memberlist program gossips a single broadcast, it looks like a
-        message, and all repetitions appear. If you broadcast the same bytes twice within 10 s,
-        members see them once, so add something that differs.
+        **Repetitions.** A message arrives as often as it was sent. Only a broadcast that comes by
+        gossip, not over a lane, is sent several times, and the node removes repetitions that it
+        recognises. These have the same bytes and address, come within 10 s, and are in a packet
+        that only gossip makes. If another memberlist program gossips a single broadcast, it looks
+        like a message, and all repetitions appear. If the same bytes are gossiped twice within
+        10 s, the node shows them once.
 
         **Consumers** need `--data-dir`. With `consumer`, the response is a `Lease` of the messages
         that this name has not had. The client also needs the permission `send`. Acknowledge
@@ -1106,7 +1118,9 @@ paths:
 
         A `gap` has a reason:
 
-        - `forgotten`: newer events have replaced them. The node keeps 10,000, at most 16 MiB
+        - `forgotten`: newer events have replaced them. The node keeps 10,000, at most 16 MiB. With
+          `undelivered`, user events may have been lost before they reached this node. Such a gap
+          has a number of its own, and goes to the clients that read `user-event`
         - `restarted`: the node has restarted since
         - `unknown-number`: this node has never used that number, so it does not know whether events
           are missing
@@ -1173,7 +1187,9 @@ paths:
         In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf's agents get it too. Name
         and payload then have about 480 bytes together. In other clusters, it goes to all pingd
         nodes with lanes, and the payload may have 16 KiB. A member that is away gets it when it
-        comes back (docs/events-and-queries.md).
+        comes back, or else its clients get a `gap` (docs/guarantees.md).
+
+        In a Serf cluster, the response waits up to 8 s while gossip is behind.
       tags: [messages]
       parameters:
         - { $ref: '#/components/parameters/EventName' }
@@ -1213,7 +1229,9 @@ paths:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
         '429':
-          description: '`overloaded`: too many requests with an idempotency key are in progress.'
+          description: >-
+            `overloaded`: gossip cannot carry events this fast, or too many requests with an
+            idempotency key are in progress. The event was not sent.
           headers:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
@@ -1927,17 +1945,14 @@ paths:
   /broadcast:
     post:
       operationId: broadcastMessage
-      summary: Send a message to random members by gossip
+      summary: Send a small message to the other members, without waiting
       description: |
-        The payload is put into gossip packets for random members, as often as news about a member:
-        by default 4 times the number of digits of the cluster's size. Members do not relay or
-        confirm it, and this node does not receive it itself.
+        Each other pingd node that is alive gets the message once, over a lane. Members without
+        lanes get it in a packet, if they are among the few that gossip reaches: by default 4 times
+        the number of digits of the cluster's size. This node does not receive it itself.
 
-        By default, all members probably get it in a cluster of up to four. In a larger cluster,
-        expect some to miss it. To reach all members, use `POST /send` or `POST /events/{name}`.
-
-        The response comes when the message is queued. `GET /messages` describes how receivers treat
-        repetitions.
+        The response comes when the message is queued. To learn who has received it, use
+        `POST /send`. To reach members that are away too, use `POST /events/{name}`.
       tags: [messages]
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -1956,7 +1971,7 @@ paths:
             schema: { type: string, format: binary }
       responses:
         '202':
-          description: The message will be gossiped, if there are other members.
+          description: The message is queued, if there are other members.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/BroadcastResult' }
@@ -2696,9 +2711,9 @@ paths:
       operationId: getReadiness
       summary: 'Readiness: whether the node can do its work'
       description: >-
-        200 if the node listens, is not leaving, has joined its cluster if it has a join list, and
-        can store messages if it has a data directory. The first node of a cluster is ready alone if
-        its join list leads to no other node. Needs no token.
+        200 if the node listens, is not leaving, has found its cluster (`complete` in `/members`),
+        and can store messages if it has a data directory. The first node of a cluster is ready
+        alone if its join list leads to no other node. Needs no token.
       tags: [node]
       security: []
       responses:
@@ -2921,8 +2936,24 @@ components:
             detail: A body of type text/plain is not supported here; send application/json.
             code: unsupported-media-type
             retryable: false
+    MembersNotKnown:
+      description: '`members-not-known`: the node has not found its cluster yet.'
+      headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example:
+            type: about:blank
+            title: Service Unavailable
+            status: 503
+            detail: The node has not found the members of its cluster yet; nothing was done.
+            code: members-not-known
+            retryable: true
     NoLiveMember:
-      description: '`no-live-member`: no member is alive, not even this node.'
+      description: >-
+        `no-live-member`: no member is alive, not even this node. `members-not-known`: the node has
+        not found its cluster yet.
+      headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -3247,7 +3278,8 @@ components:
     NodeUnavailable:
       description: >-
         `node-stopped` or `node-unresponsive`; `server-busy`; `shutting-down`: the node is about to
-        stop, and nothing was done.
+        stop, and nothing was done. `members-not-known`, if the operation is about other members:
+        the node has not found its cluster yet.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
@@ -3373,6 +3405,11 @@ components:
           format: int64
           minimum: 0
           description: Grows with every visible change.
+        complete:
+          type: boolean
+          description: >-
+            False while the node has not found its cluster, so that members may be missing. Nodes up
+            to 0.2.0 leave it out.
         counts:
           type: object
           required: [alive, suspect, dead, left]
@@ -4022,6 +4059,10 @@ components:
         reason: { type: string, enum: [forgotten, too-slow, restarted, unknown-number] }
         first: { type: integer, format: int64, description: The first number that is missing. }
         last: { type: integer, format: int64, description: The last number that is missing. }
+        undelivered:
+          type: boolean
+          description: True if the gap stands for user events that may never have reached this node.
+        from: { type: string, description: 'The member that has sent these, if that is known.' }
     BroadcastRequest:
       type: object
       description: 'Exactly one payload: `key` with `value`, `text`, `json` or `base64`.'
@@ -4301,13 +4342,17 @@ components:
               keys: { $ref: '#/components/schemas/Keyring' }
               saved:
                 type: boolean
-                description: Whether the member keeps its keys after a restart.
+                description: Whether the member keeps its keys after a restart. Serf agents do not say.
               reason:
                 type: string
                 description: 'The reason for a failure, or a remark, in a sentence.'
         dead:
           type: array
           description: Dead members. If they come back, they still have their old keys.
+          items: { type: string }
+        left:
+          type: array
+          description: The same for members that have left, as each does when it is stopped.
           items: { type: string }
     Tags:
       type: object
@@ -4379,6 +4424,7 @@ components:
             - member-not-alive
             - member-too-old
             - members-cut-off
+            - members-not-known
             - metadata-too-large
             - method-not-allowed
             - misdirected-request

@@ -102,7 +102,8 @@ package final class Gateway: Sendable {
         _ parts: GatewayParts,
         logger: Logger
     ) throws(GatewayStartError) -> Gateway {
-        try start(settings, access: NodeAccess(node), parts, logger: logger)
+        let access = NodeAccess(node, history: parts.history, search: settings.search)
+        return try start(settings, access: access, parts, logger: logger)
     }
 
     static func start(
@@ -180,6 +181,9 @@ package final class Gateway: Sendable {
 
     /// Has clients open a new connection for each further request, before the node leaves.
     package func announceEnd() { for server in servers { server.closeAfterResponses() } }
+
+    /// Refuses further user events, and gives the accepted ones a moment to reach the members.
+    package func finishEvents() async { await services.eventsAndQueries.finish() }
 
     /// Leaves new connections to the next process, if it gets the same socket.
     package func handOver() async { for server in servers { await server.handOver() } }

@@ -31,7 +31,7 @@ struct GatewayServices: Sendable {
     let metadata: MetadataEditor
     private let receipts: DeliveryTracker
     private let sampler: Sampler
-    private let eventsAndQueries: EventsAndQueries
+    let eventsAndQueries: EventsAndQueries
     /// `nil` without a journal, like the outbox.
     private let consumers: ConsumerQueue?
     private let outbox: Outbox?
@@ -56,7 +56,7 @@ struct GatewayServices: Sendable {
         let receipts = DeliveryTracker(feed: feed)
         self.receipts = receipts
         sampler = Sampler(
-            members: { history.roster(access.snapshot()) },
+            members: { access.roster.soFar.snapshot },
             received: { feed.messagesReceived }
         )
         eventsAndQueries = EventsAndQueries(access, feed, serf, server)
@@ -71,9 +71,9 @@ struct GatewayServices: Sendable {
         routes.admissionVersion = admission.version
         routes.fieldChange = admission.fieldChange
         routes.problem = { Problem.server($0).response }
-        MembersRoute(access: access, history: history, server: server).add(to: &routes)
-        DiscoveryRoute(access: access, history: history, server: server).add(to: &routes)
-        HistoryRoute(access: access, history: history).add(to: &routes)
+        MembersRoute(roster: access.roster, history: history, server: server).add(to: &routes)
+        DiscoveryRoute(roster: access.roster, server: server).add(to: &routes)
+        HistoryRoute(roster: access.roster, history: history).add(to: &routes)
         let forgetting = ForgetRoute(access: access, history: history)
         forgetting.add(to: &routes)
         forgetting.answerCalls()
@@ -84,8 +84,9 @@ struct GatewayServices: Sendable {
         HealthRoute(access: access, feed: feed).add(to: &routes)
         MetaRoute(editor: metadata).add(to: &routes)
         JoinRoute(access: access).add(to: &routes)
-        LeaveRoute(access: access, whenLeft: hooks.whenLeft).add(to: &routes)
-        OwnerRoute(access: access, history: history, server: server).add(to: &routes)
+        LeaveRoute(access: access, finish: eventsAndQueries.finish, whenLeft: hooks.whenLeft)
+            .add(to: &routes)
+        OwnerRoute(roster: access.roster, server: server).add(to: &routes)
         let keys = ClusterKeys(access: access, save: hooks.saveKeys)
         keys.answerCalls()
         serf.serve(queries: eventsAndQueries.take, keys: keys.handle)
@@ -137,7 +138,6 @@ struct GatewayServices: Sendable {
         ).add(to: &routes)
         MetricsRoute(
             access: access,
-            history: history,
             server: server,
             counts: counts,
             registry: registry,
@@ -157,12 +157,7 @@ struct GatewayServices: Sendable {
         history.connect(lastAnswer: access.lastAnswer, serf: access.serf) { [weak server] in
             server?.wake(.members)
         }
-        access.whenPublished { [weak server, history, outbox, eventsAndQueries] in
-            history.nodeHasPublished()
-            server?.wake(.members)
-            outbox?.membersChanged()
-            eventsAndQueries.membersChanged()
-        }
+        followMembers(for: server, logger)
         feed.listen(at: server.boundAddress) { [weak server, consumers] message in
             if let message {
                 server?.wake(.messages)
@@ -178,10 +173,36 @@ struct GatewayServices: Sendable {
         let announcement = NodeAdvertisement(
             hasLanes: settings.hasLanes,
             listener: server.boundAddress,
-            advertised: access.localMember?.address,
+            advertised: access.roster.localMember?.address,
             speaksTLS: server.speaksTLS
         )
         metadata.announce(announcement, logger: logger)
+    }
+
+    /// Tells the parts that wait for members when the roster changes.
+    private func followMembers(for server: Server, _ logger: Logger) {
+        let roster = access.roster
+        let changed: @Sendable () -> Void = { [weak server, outbox, eventsAndQueries] in
+            server?.wake(.members)
+            outbox?.membersChanged()
+            eventsAndQueries.membersChanged()
+        }
+        access.whenPublished { [history] in
+            history.nodeHasPublished()
+            roster.nodeHasPublished()
+            changed()
+        }
+        roster.start(
+            whenDead: { [feed] member in
+                feed.hear(.changed(.died(member), isSelf: false))
+                logger.info(
+                    "member dead",
+                    metadata: ["name": "\(member.name)", "address": "\(member.address)"]
+                )
+            },
+            whenComplete: changed
+        )
+        changed()
     }
 }
 

@@ -32,6 +32,7 @@ package struct GatewaySettings: Sendable {
     /// The certificate with which the API speaks TLS.
     package var identity: ServerIdentity?
     package var proxyPlace = ProxyPlace.api
+    package var search = ClusterSearch.joinList
     /// Clients must send one of these as `Authorization: Bearer …`; without tokens everybody may
     /// ask.
     package var tokens: [BearerToken] = []

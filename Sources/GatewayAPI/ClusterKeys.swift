@@ -49,12 +49,15 @@ package struct ClusterKeysBody: APIBody {
     package var members: [Member]
     /// The members that are dead, and come back with the keys that they had.
     package var dead: [String]
+    /// The same for members that have left, as each does when it is stopped; `nil` from 0.2.0.
+    package var left: [String]?
 
-    package init(id: String?, complete: Bool, members: [Member], dead: [String]) {
+    package init(id: String?, complete: Bool, members: [Member], dead: [String], left: [String]) {
         self.id = id
         self.complete = complete
         self.members = members
         self.dead = dead
+        self.left = left
     }
 
     package func write(to json: inout JSONWriter) {
@@ -63,6 +66,7 @@ package struct ClusterKeysBody: APIBody {
         json.member("complete", complete)
         json.member("members", members)
         json.member("dead", dead)
+        json.member("left", left ?? [])
         json.closeObject()
     }
 }

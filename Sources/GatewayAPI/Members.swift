@@ -33,13 +33,15 @@ package struct MembersBody: Decodable, Equatable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case localName = "self"
-        case version, counts, members
+        case version, complete, counts, members
     }
 
     /// The name of the node that answers (`self`).
     package var localName: String
     /// Grows with every visible change; also the strong `ETag`.
     package var version: UInt64
+    /// False while the node has not found its cluster; `nil` from nodes up to 0.2.0.
+    package var complete: Bool?
     package var counts: Counts
     /// Sorted by name, bytewise.
     package var members: [MemberBody]

@@ -72,6 +72,10 @@ package struct GapBody: APIBody {
     package var first: UInt64?
     /// The number of the last missing event; `nil` when it is not known.
     package var last: UInt64?
+    /// True if the gap stands for user events that may never have reached the node.
+    package var undelivered: Bool?
+    /// The member that has sent these; `nil` when it is not known.
+    package var from: String?
 
     package init(reason: String, first: UInt64? = nil, last: UInt64? = nil) {
         self.reason = reason
@@ -79,11 +83,19 @@ package struct GapBody: APIBody {
         self.last = last
     }
 
+    /// A gap for user events that their sender or the cluster has forgotten before they arrived.
+    package init(undeliveredFrom sender: String?) {
+        self.init(reason: "forgotten")
+        (undelivered, from) = (true, sender)
+    }
+
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("reason", reason)
         json.member("first", first)
         json.member("last", last)
+        json.member("undelivered", undelivered)
+        json.member("from", from)
         json.closeObject()
     }
 }

@@ -87,7 +87,7 @@ extension Participant {
     private var hasBroadcasts: Bool { !queue.isEmpty || !userQueue.isEmpty }
 
     /// How often each message is sent (protocol §12.1).
-    var transmitLimit: Int {
+    package var transmitLimit: Int {
         // One round reaches all members of a smaller cluster.
         let needsMore = table.count - 1 > settings.gossipNodes
         return RetransmitLimit.of(

@@ -39,7 +39,9 @@ package struct EventLog: Equatable, Sendable {
 
     /// Appends an event; every reader gets the bytes of `frame`.
     package mutating func append(_ type: EventType, frame: [UInt8]) {
-        entries.append(Entry(types: EventTypes(type), frame: frame), size: frame.count)
+        // A gap in the log stands for user events that never came, so their readers get it.
+        let types = type == .gap ? [EventTypes(.gap), EventTypes(.userEvent)] : EventTypes(type)
+        entries.append(Entry(types: types, frame: frame), size: frame.count)
     }
 
     /// Returns the place of a new reader.
@@ -110,7 +112,7 @@ package enum EventType: String, CaseIterable, Sendable {
     case userEvent = "user-event"
     /// The status of a sent message has changed after the answer to its sender.
     case receipt
-    /// A reader has missed events; only that reader gets this one.
+    /// A reader has missed events, or user events have not reached the node.
     case gap
 
     /// The type of the event for a received message.

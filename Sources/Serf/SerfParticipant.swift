@@ -14,6 +14,8 @@ package struct SerfParticipant: Sendable {
     package let name: MemberName
     /// The times of forgetting may change while the node runs.
     package var settings: SerfSettings
+    /// How many user messages wait to be gossiped; the driver sets it before a request.
+    package var queuedBroadcasts = 0
     /// Orders join and leave intents, user events, and queries.
     package internal(set) var memberClock = LamportClock()
     package internal(set) var eventClock = LamportClock()
@@ -32,6 +34,8 @@ package struct SerfParticipant: Sendable {
     var queries: RecentMessages<UInt32>
     /// Older events are not delivered.
     var leastEventTime: UInt64 = 0
+    /// `nil` until `continueEvents`.
+    var continuity: EventContinuity?
     var runningQueries: [QueryKey: RunningQuery] = [:]
     var pendingAnswers: [QueryKey: PendingAnswer] = [:]
     var responsesOnHold: [HeldResponse] = []
@@ -66,7 +70,7 @@ package struct SerfParticipant: Sendable {
                 try handle(intent, at: now)
                 outputs.append(.broadcast(message, .intents))
             case .event(let event):
-                try handle(event)
+                try handle(gossip: event, at: now)
                 outputs.append(.broadcast(message, .events))
             case .query(let query): try handle(query, message, at: now)
             case .response(let response): try collect(response, at: now)
@@ -128,6 +132,10 @@ package enum SerfOutput: Equatable, Sendable {
     case report(SerfChange)
     /// Hand a user event to the application.
     case event(UserEvent)
+    /// After a restart, no event before this Lamport time must be delivered.
+    case eventsBegin(at: UInt64)
+    /// Tell the application that it will never get some user events.
+    case eventsMissed
     /// Hand a query to the application, which may call `answer` once.
     case query(Query)
     /// Do this with the keyring, then call `answerKeys`.
@@ -152,6 +160,8 @@ package enum SerfRefusal: Error, Equatable, Sendable {
     case tooLong(bytes: Int, limit: Int)
     /// So many queries of this node run already.
     case tooManyQueries(limit: Int)
+    /// Gossip must catch up first, or members would drop the waiting events as too old.
+    case gossipBusy
     /// The query is unknown, was answered already, or its time is over.
     case notWaiting
 }

@@ -34,6 +34,10 @@ package struct SerfSettings: Equatable, Sendable {
 enum SerfLimits {
     /// Bytes of all remembered user events.
     static let eventBytes = 8 << 20
+    /// Messages that may wait to be gossiped when an event is sent.
+    ///
+    /// Gossip sends the newest first, and members drop an event that 512 later ones have overtaken.
+    static let eventBacklog = 256
     /// Remembered queries.
     static let queries = 1 << 16
     /// Remembered intents about unknown members.

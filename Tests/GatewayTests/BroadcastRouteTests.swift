@@ -30,6 +30,28 @@ import Testing
         }
     }
 
+    /// Gossip would send two packets here, so three of the five members would get none.
+    @Test func `every member with lanes gets each broadcast once, and others get a packet`()
+        async throws
+    {
+        let sender = try await Station.start("sender")
+        var members: [Station] = []
+        for (index, hasLanes) in [true, true, true, true, false].enumerated() {
+            let join = [sender.node.boundAddress]
+            members.append(try await Station.start("m\(index)", join: join, lanes: hasLanes))
+            try sender.sees("m\(index)", as: .alive)
+            try members[index].sees("sender", as: .alive)
+        }
+        for text in ["same", "same", "last"] {
+            #expect(try sender.served.post(#"{"text":"\#(text)"}"#, to: "/broadcast").status == 202)
+        }
+        for member in members {
+            let events = try EventReader(member.served.address, "/events?types=message&after=0")
+                .next(3)
+            #expect(events.map { $0.data.contains("same") } == [true, true, false])
+        }
+    }
+
     @Test func `bytes are gossiped as they are`() async throws {
         try await ServedNode.run { served in
             let answer = try served.ask(

@@ -10,6 +10,7 @@ import Testing
 
 @testable import Gateway
 @testable import Memberlist
+@testable import Serf
 
 /// `/keys?scope=cluster` over a real socket, before members that answer as the test says.
 @Suite(.scoped) struct ClusterKeysTests {
@@ -25,6 +26,27 @@ import Testing
 
     private static func reply(_ bytes: [UInt8]) -> CallEvent {
         .reply(.ok, body: bytes, isStreamed: false)
+    }
+
+    @Test func `an agent that does not name its primary key lists it first`() throws {
+        var response = KeyResponse(failure: "")
+        response.succeeded = true
+        response.keys = [Self.first, Self.second].map { Base64.encode($0) }
+        var answers = KeyAnswers()
+        answers.add(response.payload, of: "old", isList: true)
+        #expect(throws: Problem.self) {
+            try answers.check(.remove(id: Self.ids.first), isForced: false)
+        }
+        try answers.check(.remove(id: Self.ids.second), isForced: false)
+    }
+
+    @Test func `in a Serf cluster a node without a file for its keys says so`() async throws {
+        let one = try await Station.start("one", keys: [Self.first], serf: true)
+        let join = [one.node.boundAddress]
+        _ = try await Station.start("two", keys: [Self.first], join: join, serf: true)
+        try one.sees("two", as: .alive)
+        let body: ClusterKeysBody = try one.served.ask("GET /keys?scope=cluster").decoded()
+        #expect(body.members.map(\.saved) == [false, false])
     }
 
     private let calls = Calls()

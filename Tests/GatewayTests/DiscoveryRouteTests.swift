@@ -17,12 +17,13 @@ import Testing
 
     private static let cluster = [
         Member("db-1", .dead, meta: #"{"role":"db","weight":2.50,"spare":true,"rack":{"row":1}}"#),
-        Member("node1", meta: #"{"role":"web","pingd":{"v":1}}"#),
+        Member("node1", meta: #"{"role":"web","pingd":{"v":1}}"#, port: 1),
         Member(
             "node2",
-            meta: #"{"a-b":"1","a.b":"2","é":"x\ny","pingd":{"http":"10.0.0.2:8946"}}"#
+            meta: #"{"a-b":"1","a.b":"2","é":"x\ny","pingd":{"http":"10.0.0.2:8946"}}"#,
+            port: 2
         ),
-        Member("web-1", .left, meta: #"{"role":"db"}"#),
+        Member("web-1", .left, meta: #"{"role":"db"}"#, port: 3),
     ]
 
     private func run(_ body: (ServedNode) async throws -> Void) async throws {
@@ -67,6 +68,25 @@ import Testing
         try await run { served in
             let found = try groups(query, served).compactMap { $0.labels["__meta_pingd_name"] }
             #expect(found == names)
+        }
+    }
+
+    @Test func `a dead member is no target at an address that another has taken`() async throws {
+        try await run { served in
+            let api = #"{"pingd":{"http":"10.0.0.2:8946"}}"#
+            served.node.publish(
+                .of([
+                    Member("new", port: 1), Member("old", .dead, port: 1),
+                    Member("other", .dead, meta: api, port: 2), Member("web", meta: api, port: 3),
+                ])
+            )
+            for (query, names) in [
+                ("?port=9100", ["new", "other", "web"]), ("?port=9100&state=dead", ["other"]),
+                ("", ["web"]),
+            ] {
+                let found = try groups(query, served)
+                #expect(found.map { $0.labels["__meta_pingd_name"] } == names)
+            }
         }
     }
 

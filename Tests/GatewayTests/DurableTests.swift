@@ -333,7 +333,7 @@ import Testing
             entries: [.init(number: 2, payload: Array("lost".utf8))]
         )
         let call = CallOrder("node2", Feed.batchMethod, body: batch.bytes, timeout: .seconds(60))
-        let outcome = await call.reply(atMost: 99, by: NodeAccess(one.node).call)
+        let outcome = await call.reply(atMost: 99, by: one.gateway.services.access.call)
         #expect(outcome == .replied(.ok, [UInt8](repeating: 0, count: 8)))
         for text in ["a", "b", "c"] { try post(text, one) }
         #expect(try texts(two) == ["lost", "a", "b", "c"])

@@ -94,12 +94,12 @@ import Testing
         history.hear(.died("db-1"))
         let snapshot = MemberSnapshot.of([Member("db-1", .dead), Member("web-1")])
         let before = history.roster(snapshot).version
-        #expect(history.remove("web-1", from: snapshot) == .alive)
-        #expect(history.remove("db-2", from: snapshot) == .unknown)
-        #expect(history.remove("db-1", from: snapshot) == .removed)
+        #expect(history.remove("web-1", from: history.roster(snapshot)) == .alive)
+        #expect(history.remove("db-2", from: history.roster(snapshot)) == .unknown)
+        #expect(history.remove("db-1", from: history.roster(snapshot)) == .removed)
         #expect(history.roster(snapshot).members.map(\.name) == ["web-1"])
         #expect(history.roster(snapshot).version > before)
-        #expect(history.remove("db-1", from: snapshot) == .unknown)
+        #expect(history.remove("db-1", from: history.roster(snapshot)) == .unknown)
         #expect(names(history, [Member("db-1")]) == ["db-1"])
     }
 
@@ -252,7 +252,7 @@ import Testing
             for name in ["a", "b", "c"] { history.hear(.died(name)) }
         }
         try await run { history in
-            #expect(history.remove("a", from: .of([])) == .removed)
+            #expect(history.remove("a", from: history.roster(.of([]))) == .removed)
             history.hear(.changed(.joined(Member("b")), isSelf: false))
             history.nodeHasPublished()
         }
@@ -264,7 +264,7 @@ import Testing
         let journal = try folder.open()
         let history = try await MemberHistory.keeping(in: journal)
         history.hear(.died("db-1"))
-        while try await journal.perform(.formerMembers()).isEmpty {
+        while try await journal.perform(.roster()).isEmpty {
             await withCheckedContinuation { turn in
                 journal.after(.milliseconds(10)) { turn.resume() }
             }
@@ -273,6 +273,17 @@ import Testing
         #expect(entries.map(\.type) == ["member-dead"])
         await journal.close()
     }
+}
+
+extension MemberHistory {
+    /// What the roster shows beside this table of the node.
+    func members(in table: MemberSnapshot) -> RosterSnapshot {
+        let node = ScriptedNode()
+        node.publish(table)
+        return Roster(node.table, history: self).soFar
+    }
+
+    func roster(_ table: MemberSnapshot) -> MemberSnapshot { members(in: table).snapshot }
 }
 
 /// A clock that only a test moves.

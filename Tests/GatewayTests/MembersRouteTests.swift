@@ -47,7 +47,7 @@ import Testing
             let answer = try served.ask("GET /members")
             #expect(
                 answer.body
-                    == #"{"self":"node1","version":17,"#
+                    == #"{"self":"node1","version":17,"complete":true,"#
                     + #""counts":{"alive":1,"suspect":0,"dead":0,"left":0},"#
                     + #""members":[{"name":"node1","address":"127.0.0.1:7947","state":"alive","#
                     + #""self":true,"incarnation":1,"meta":{"zone":"1a"},"#

@@ -62,11 +62,21 @@ final class ScriptedNode: Sendable {
     }
 
     let script = Mutex(Script())
+    let timeouts: Roster.Timeouts
 
-    var access: NodeAccess {
-        NodeAccess(
+    init(timeouts: Roster.Timeouts = Roster.Timeouts()) { self.timeouts = timeouts }
+
+    var table: Roster.Table {
+        Roster.Table(
             snapshot: { self.script.withLock { $0.snapshot } },
             version: { self.script.withLock { $0.snapshot.version } },
+            readiness: { self.script.withLock { $0.readiness } }
+        )
+    }
+
+    func access(_ roster: Roster) -> NodeAccess {
+        NodeAccess(
+            roster: roster,
             readiness: { self.script.withLock { $0.readiness } },
             latestProbes: { after in
                 self.script.withLock { script in
@@ -174,10 +184,10 @@ extension Member.Versions {
 }
 
 extension Member {
-    init(_ name: String, _ state: State = .alive, meta: String = "") {
+    init(_ name: String, _ state: State = .alive, meta: String = "", port: Int = 7_947) {
         self.init(
             name: name,
-            address: "127.0.0.1:7947",
+            address: "127.0.0.1:\(port)",
             state: state,
             incarnation: 1,
             metadata: Array(meta.utf8),

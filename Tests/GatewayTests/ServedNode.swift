@@ -31,7 +31,7 @@ struct ServedNode {
         (parts.history, parts.calls, parts.hooks) = (history, calls, hooks)
         let gateway = try Gateway.start(
             settings,
-            access: node.access,
+            access: node.access(Roster(node.table, history: history, timeouts: node.timeouts)),
             parts,
             logger: .silent
         )

@@ -43,6 +43,8 @@ struct Station {
         settings.keys = keys
         settings.lanes = lanes
         if serf {
+            // With the two packets of the local profile, a query may miss one of three members.
+            settings.profile.retransmitMult = 8
             settings.delegateVersions = .serf
             (settings.announcesLeaveToSerf, settings.speaksSerf) = (true, true)
         }
@@ -67,6 +69,7 @@ struct Station {
         }
         settings.acknowledgesMessages = feed.acknowledgesMessages
         settings.acceptedBefore = { feed.accepted(of: $0) }
+        settings.nextSerfEventTime = feed.nextSerfEventTime
         let node = try await Node.forTest(settings)
         var gatewaySettings = gatewaySettings
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())

@@ -43,22 +43,22 @@ struct HistoryTests {
             let operation = JournalOperation.updateHistory(
                 adding: [entry(7), entry(8), entry(9)],
                 keepingFrom: 0,
-                former: members.reversed(),
+                members: members.reversed(),
                 gone: ["nobody"]
             )
             try await journal.perform(operation)
         }
         try await folder.once { journal async throws in
-            #expect(try await journal.perform(.formerMembers()) == members)
+            #expect(try await journal.perform(.roster()) == members)
             #expect(try await journal.perform(.history()) == [entry(7), entry(8), entry(9)])
             let operation = JournalOperation.updateHistory(
                 adding: [entry(9), entry(10)],
                 keepingFrom: 9,
-                former: [member("b", since: 3)],
+                members: [member("b", since: 3)],
                 gone: ["a\0b"]
             )
             try await journal.perform(operation)
-            #expect(try await journal.perform(.formerMembers()) == [member("b", since: 3)])
+            #expect(try await journal.perform(.roster()) == [member("b", since: 3)])
             #expect(try await journal.perform(.history()) == [entry(9), entry(10)])
         }
     }
@@ -72,14 +72,14 @@ struct HistoryTests {
             let operation = JournalOperation.updateHistory(
                 adding: [entry(1)],
                 keepingFrom: 0,
-                former: [member("a")],
+                members: [member("a")],
                 gone: []
             )
             try await journal.perform(operation)
             #expect(try await journal.everything().count == 24)
         }
         try await folder.once { journal async throws in
-            #expect(try await journal.perform(.formerMembers()) == [member("a")])
+            #expect(try await journal.perform(.roster()) == [member("a")])
         }
     }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Synchronization
 import TestSupport
 import Testing
+import Wire
 
 @testable import Memberlist
 
@@ -71,6 +73,28 @@ import Testing
                 if answered == numbers.count { break }
             }
         }
+    }
+
+    @Test func `a receiver that forgets its sender takes no message twice`() async throws {
+        let receiver = Mutex<Node?>(nil)
+        let (first, second, _) = try await Self.pair { settings in
+            // The lane ends in the turn in which the first message came, before it is confirmed.
+            settings.news = { news in
+                guard case .received = news else { return }
+                receiver.withLock { $0.take() }?.post { $0.lanes.memberRemoved("first") }
+            }
+        }
+        receiver.withLock { $0 = second }
+        let messages = second.messages
+        for number in 0..<2 {
+            var outcomes = Self.send(number..<number + 1, from: first).makeAsyncIterator()
+            #expect(await outcomes.next()?.map(\.status) == [.delivered])
+        }
+        var received = messages.makeAsyncIterator()
+        let firstBytes = [try await received.next(), try await received.next()].map {
+            $0?.payload[0]
+        }
+        #expect(firstBytes == [0, 1])
     }
 
     /// Within the opening, within the answer and behind both; then within records, and much later.

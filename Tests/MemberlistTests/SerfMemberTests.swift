@@ -25,6 +25,8 @@ import Wire
             settings.announcesLeaveToSerf = true
             settings.speaksSerf = true
             settings.delegateVersions = .serf
+            // The events come from a node without Serf's state, which cannot tell what is old.
+            settings.nextSerfEventTime = 1
             settings.news = news.hear
         }
     }

@@ -98,7 +98,32 @@ import Testing
         let outcome = try run(["keys", "rotate"], server)
         #expect(outcome.status == 2)
         #expect(outcome.errors.contains("pingctl: stock: It is no pingd.\n"))
-        #expect(server.requests.count == 2)
+        #expect(server.requests.count == 3)
+        #expect(
+            server.requests.last?.hasPrefix("DELETE /keys?id=new1&scope=cluster&force=") == true
+        )
+    }
+
+    @Test func `a rotation stops if the node has lost members of its first step`() throws {
+        let web2 = #",{"name":"web2","status":"done"}"#
+        let server = try CannedServer { count in
+            .json(Self.answer(id: "new1", keys: ["old1"], others: count < 2 ? web2 : ""))
+        }
+        let outcome = try run(["keys", "rotate"], server)
+        #expect(outcome.status == 2 && outcome.errors.contains("pingctl: web2: "))
+        #expect(!server.requests.contains { $0.hasPrefix("DELETE") })
+    }
+
+    @Test func `a rotation clears a crowded ring first, and names who may be locked out`() throws {
+        let body = Self.answer(id: "new1", keys: ["k0", "k1", "k2", "k3", "k4"]).dropLast()
+        let server = try CannedServer(.json(body + #","left":["web7"]}"#))
+        let outcome = try run(["keys", "rotate"], server)
+        let steps = server.requests.dropFirst().map {
+            $0.hasPrefix("POST") ? "+" : $0.dropFirst(16).prefix(2)
+        }
+        #expect(steps == ["k1", "k2", "k3", "k4", "+", "+", "k0"])
+        #expect(outcome.errors.contains("start again: web7"))
+        #expect(outcome.errors.contains("-keyring-file: web1"))
     }
 
     @Test func `a rotation does not begin beside a member that tells no keys`() throws {

@@ -52,7 +52,12 @@ struct CallRoute: Sendable {
         let order = CallOrder(member, method, body: request.body, timeout: timeout)
         let call = Task { [access, broker] in
             let outcome = await order.reply(atMost: broker.bodyLimit, by: access.call)
-            responder.complete { Self.response(to: outcome, method, member) }
+            responder.complete {
+                if case .ended(.unknownMember) = outcome {
+                    return access.roster.problem(withMissing: [member]).response
+                }
+                return Self.response(to: outcome, method, member)
+            }
         }
         return .later(
             deadline: timeout + Self.grace,
@@ -81,7 +86,7 @@ struct CallRoute: Sendable {
             )
         }
         choice.count = 1
-        let chosen = try choice.members(in: access.snapshot(), roundTrip: access.roundTrip)
+        let chosen = try choice.members(in: access.roster.complete(), roundTrip: access.roundTrip)
         return chosen.first ?? name
     }
 

@@ -109,7 +109,8 @@ const read = async (reader, signal) => {
 const happened = (type, text, signal) => {
   const event = JSON.parse(text);
   if (type === "gap") {
-    log({ topic: "gap", kind: "gap", at: nodeTime(), reason: event.reason });
+    log({ topic: "gap", kind: "gap", at: nodeTime(),
+      reason: event.undelivered ? "undelivered" : event.reason });
     tag = null;
     verify(signal, 0);
     if (event.reason === "too-slow") lose(AGAIN);

@@ -8,6 +8,7 @@ let isPastKnown = false;
 const topics = new Set(["game", "message", "member"]);
 const GAPS = { forgotten: "Some events are missing, because the node keeps only the newest.",
   restarted: "The node restarted; events from that time are missing.",
+  undelivered: "Some user events may not have reached the node.",
   "unknown-number": "The node has restarted the numbers of its events.",
   "too-slow": "Some events are missing, because too many came at once." };
 /* For each type of event about a member: a label, its colour, and words that follow the name. */

@@ -194,7 +194,7 @@ extension MemberCause {
             .nameClaimed, .wrongAddress:
             2
         case .unreachable: 1
-        case .selfImpaired, .reportedByOthers: 0
+        case .selfImpaired, .reportedByOthers, .notReturned: 0
         }
     }
 }

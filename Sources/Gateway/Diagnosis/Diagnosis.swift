@@ -67,6 +67,7 @@ extension MemberCause {
         case .oneWay: return "its packets arrive, but it does not receive any"
         case .unreachable:
             return "it does not answer; its machine is off, or the network is cut"
+        case .notReturned: return "it has not been heard of since this node restarted"
         case .otherKey: return "it encrypts with another key, or not at all"
         case .otherLabel: return "its packets have another label"
         case .nameClaimed:
@@ -95,6 +96,8 @@ extension MemberCause {
         switch self {
         case .processEnded:
             return "Start \(member) on \(host) again; the end of its log shows why it stopped."
+        case .notReturned:
+            return "Start \(member) on \(host) again, or remove it with pingctl forget."
         case .unresponsive:
             return "Check the process on \(host): it may be stopped, or lack CPU time or memory."
         case .udpBlocked:

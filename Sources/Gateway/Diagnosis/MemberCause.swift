@@ -28,6 +28,8 @@ enum MemberCause: String, CaseIterable, Sendable {
     case selfImpaired = "self-impaired"
     /// Only other members have found the member silent.
     case reportedByOthers = "reported-by-others"
+    /// The member was alive before this node restarted, and has not been heard of since.
+    case notReturned = "not-returned"
 }
 
 extension MemberCause {

@@ -15,7 +15,7 @@ struct MemberWatch: Sendable {
     let history: MemberHistory
 
     /// The members that this node knows to be in trouble, sorted by name.
-    func troubles(in roster: MemberRoster, at now: Int64) -> [MemberTrouble] {
+    func troubles(in roster: RosterSnapshot, at now: Int64) -> [MemberTrouble] {
         let observations = history.troubles
         let claims = claims(at: now)
         return roster.snapshot.members.compactMap { member in

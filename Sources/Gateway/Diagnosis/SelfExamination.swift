@@ -35,7 +35,7 @@ struct SelfExamination: Sendable {
         guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
         guard let report = answer else { throw .nodeStopped }
         let now = WallClock.microseconds / 1_000
-        let roster = history.members(in: access.snapshot())
+        let roster = access.roster.soFar
         let troubles = MemberWatch(history: history).troubles(in: roster, at: now)
         let (counters, queues) = counts.now(with: report)
         let process = ProcessFigures.now
@@ -58,7 +58,7 @@ struct SelfExamination: Sendable {
             roster: roster.snapshot,
             troubles: troubles,
             own: NodeFindings.of(figures),
-            isReady: readiness.isReady && figures.stored?.trouble == nil
+            isReady: access.isReady && figures.stored?.trouble == nil
         )
     }
 

@@ -35,7 +35,7 @@ struct DistancesRoute: Sendable {
         }
         router.on(.get, "/rtt", for: .read) { request, responder in
             Reply { () throws(Problem) in
-                let pair = try MemberPair(request, in: access.snapshot())
+                let pair = try MemberPair(request, in: access.roster.complete())
                 return reply(by: responder) { () async throws(Problem) in
                     Response(json: try await roundTrip(of: pair))
                 }
@@ -67,7 +67,7 @@ struct DistancesRoute: Sendable {
 
     private var list: CoordinatesBody {
         get async throws(Problem) {
-            let snapshot = access.snapshot()
+            let snapshot = try access.roster.complete()
             guard access.serf != nil else {
                 let members = snapshot.members.compactMap { member in
                     access.roundTrip(member.name).map {

@@ -48,6 +48,14 @@ extension Problem {
         return Problem(.conflict, "member-alive", detail).with(\.members, [name])
     }
 
+    /// The node has not found its cluster, so an answer about all members would be a guess.
+    static let membersNotKnown = Problem(
+        .serviceUnavailable,
+        "members-not-known",
+        "The node has not found the members of its cluster yet; nothing was done.",
+        retry: .afterOneSecond
+    )
+
     /// No member is alive or suspect, not even this node.
     static let noLiveMember = Problem(
         .serviceUnavailable,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import DequeModule
+import HTTPServer
+import Journal
 import Memberlist
 import Messaging
 import Serf
@@ -8,110 +9,113 @@ import Synchronization
 
 /// Brings this node's user events to the members that have lanes, each once and in order.
 ///
-/// Only clusters without Serf need it. A task for each member sends what the member lacks. The
-/// newest events are kept for members that are away, and go to them when they are back.
+/// Only clusters without Serf need it. A task for each member sends what the member lacks. Members
+/// that died or left get their events when they are back. The events end with the process, so the
+/// journal notes that some may be lost, and the next run tells the members.
 final class EventOutbox: Sendable {
-    /// How many events are kept for members that are away or slow.
-    static let eventLimit = 4_096
-    /// Bytes of all events that are kept.
-    static let byteLimit = 8 << 20
     private static let callTimeout = Duration.seconds(10)
     private static let shortestPause = Duration.milliseconds(500)
     private static let longestPause = Duration.seconds(10)
 
-    fileprivate struct Recipient: Sendable {
-        /// The number of the last event that the member has, or need not get.
-        var confirmed: UInt64
-        /// Whether the member's task runs.
-        var isBeingSent = false
-    }
-
-    fileprivate struct State: Sendable {
-        /// The newest events, encoded; the last of them has the number `last`.
-        var events: Deque<[UInt8]> = []
-        var bytes = 0
-        var last: UInt64 = 0
-        var recipients: [String: Recipient] = [:]
-        /// Whether a member that lacks events was away when it was looked for.
-        var isSomebodyAway = false
+    private struct State: Sendable {
+        var queue = EventQueue(identity: UInt64.random(in: .min ... .max))
+        /// An outbox of an earlier run whose loss the members have yet to be told.
+        var unfinished: UInt64?
+        /// Whether the journal names this outbox, or there is no journal.
+        var isMarked: Bool
+        var hasEnded = false
+        /// Whether a task is about to look at the roster.
+        var isFollowing = false
     }
 
     private let access: NodeAccess
-    /// Tells the recipients that the numbers of another process have ended.
-    private let identity = UInt64.random(in: .min ... .max)
-    private let state = Mutex(State())
+    private let journal: JournalStore?
+    private let state: Mutex<State>
 
-    init(_ access: NodeAccess) { self.access = access }
+    /// `unfinished` is `EventMarks.unfinishedOutbox` at the start.
+    init(_ access: NodeAccess, journal: JournalStore?, unfinished: UInt64?) {
+        self.access = access
+        self.journal = journal
+        state = Mutex(State(unfinished: unfinished, isMarked: journal == nil))
+    }
+
+    /// Whether `send` may be called without `prepare` before it.
+    var isPrepared: Bool { state.withLock { $0.isMarked } }
+
+    /// Notes in the journal that this run has events; a full disk stops no event.
+    func prepare() async {
+        let identity = state.withLock { $0.queue.identity }
+        guard (try? await journal?.perform(.markUnfinishedOutbox(identity))) != nil else { return }
+        state.withLock { $0.isMarked = true }
+    }
 
     /// Sends an event to all other members that have lanes.
     ///
     /// - Returns: how many of them are alive or suspect.
-    func send(_ event: UserEvent) -> Int {
-        let snapshot = access.snapshot()
-        let others = snapshot.members.filter { member in
-            member.state != .left && !snapshot.isLocal(member) && member.hasLanes
+    func send(_ event: UserEvent) throws(Problem) -> Int {
+        let members = update(for: try access.roster.complete()) { state -> Int? in
+            guard !state.hasEnded else { return nil }
+            state.queue.append(.event(event))
+            return state.queue.presentCount
         }
-        state.withLock { state in
-            state.append(event.encoded(as: .event))
-            // A member that has joined since the last event gets no earlier ones.
-            let new = Recipient(confirmed: state.last - 1)
-            let known = state.recipients
-            state.recipients = Dictionary(
-                others.map { ($0.name, known[$0.name] ?? new) },
-                uniquingKeysWith: { first, _ in first }
-            )
-        }
-        for member in others { goOn(with: member.name) }
-        return others.count(where: \.isPresent)
+        guard let members else { throw .server(.shuttingDown) }
+        return members
     }
 
-    /// Goes on with the members that are back; call it when the member list changes.
+    /// Goes on with the members that are back; call it when the roster changes.
     func membersChanged() {
         let isDue = state.withLock { state in
-            defer { state.isSomebodyAway = false }
-            return state.isSomebodyAway
+            guard !state.isFollowing, state.unfinished != nil || state.queue.last > 0 else {
+                return false
+            }
+            state.isFollowing = true
+            return true
         }
         guard isDue else { return }
         Task {
-            let behind = state.withLock { state in
-                state.recipients.filter { $0.value.confirmed < state.last }.map(\.key)
+            state.withLock { $0.isFollowing = false }
+            if let roster = try? access.roster.complete() { update(for: roster) { _ in } }
+        }
+    }
+
+    /// Refuses further events, and tells the members that they have had the last one.
+    func end() {
+        guard let roster = try? access.roster.complete() else { return }
+        update(for: roster) { state in
+            if !state.hasEnded, state.queue.last > 0 { state.queue.append(.ended) }
+            state.hasEnded = true
+        }
+    }
+
+    /// Whether a member that is alive or suspect lacks events.
+    var isSending: Bool { state.withLock { $0.queue.isSending } }
+
+    /// Notes in the journal whether a member lacks events; call it after `end`.
+    func saveOutcome() async {
+        let queue = state.withLock { $0.queue }
+        guard queue.last > 0 else { return }
+        try? await journal?.perform(.markUnfinishedOutbox(queue.isOwing ? queue.identity : nil))
+    }
+
+    /// Changes the queue for this roster, and starts the tasks that are due then.
+    private func update<Value: Sendable>(
+        for roster: MemberSnapshot,
+        _ change: (inout State) -> Value
+    ) -> Value {
+        let (value, due) = state.withLock { state in
+            if access.hasLanes { state.queue.follow(roster) }
+            if let former = state.unfinished.take() {
+                state.queue.append(.restarted(after: former))
             }
-            for name in behind { goOn(with: name) }
+            return (change(&state), state.queue.takeDue())
         }
-    }
-
-    // MARK: One member
-
-    /// Starts the task of a member, now or when the member is back.
-    private func goOn(with name: String) {
-        if isPresent(name) { return start(name) }
-        state.withLock { $0.isSomebodyAway = true }
-        // The member may have come back before that was noted.
-        if isPresent(name) { start(name) }
-    }
-
-    private func isPresent(_ name: String) -> Bool {
-        access.snapshot().member(named: name)?.isPresent ?? false
-    }
-
-    private func start(_ name: String) {
-        let isDue = state.withLock { state in
-            guard let recipient = state.recipients[name], !recipient.isBeingSent,
-                recipient.confirmed < state.last
-            else { return false }
-            state.recipients[name]?.isBeingSent = true
-            return true
-        }
-        if isDue { Task { await sendAll(to: name) } }
+        for name in due { Task { await sendAll(to: name) } }
+        return value
     }
 
     private func sendAll(to name: String) async {
         var pause = Self.shortestPause
-        while let batch = state.withLock({ $0.nextBatch(for: name, identity) }) {
-            guard isPresent(name) else {
-                state.withLock { $0.recipients[name]?.isBeingSent = false }
-                return goOn(with: name)
-            }
+        while let batch = state.withLock({ $0.queue.nextBatch(for: name) }) {
             let call = CallOrder(
                 name,
                 Feed.eventMethod,
@@ -119,13 +123,10 @@ final class EventOutbox: Sendable {
                 timeout: Self.callTimeout
             )
             switch await call.reply(atMost: 1_024, by: access.call) {
-            case .replied(.ok, _):
-                let last = batch.entries.last?.number ?? 0
-                state.withLock { $0.recipients[name]?.confirmed = last }
+            // Version 0.1.0 knows no events.
+            case .replied(.ok, _), .replied(.unknownMethod, _):
+                state.withLock { $0.queue.confirm(batch.entries.last?.number ?? 0, of: name) }
                 pause = Self.shortestPause
-            case .replied(.unknownMethod, _), .ended(.notCapable), .ended(.unknownMember):
-                // An older pingd knows no events.
-                state.withLock { $0.recipients[name] = nil }
             case .ended(.stopped): return
             default:
                 try? await Task.sleep(for: pause)
@@ -133,43 +134,4 @@ final class EventOutbox: Sendable {
             }
         }
     }
-}
-
-extension EventOutbox.State {
-    /// Appends an event, and drops the oldest if there is no room.
-    fileprivate mutating func append(_ event: [UInt8]) {
-        last += 1
-        events.append(event)
-        bytes += event.count
-        while events.count > EventOutbox.eventLimit || bytes > EventOutbox.byteLimit,
-            let oldest = events.popFirst()
-        {
-            bytes -= oldest.count
-        }
-    }
-
-    /// The next events that a member lacks; without any, notes that the member's task ends.
-    fileprivate mutating func nextBatch(for name: String, _ identity: UInt64) -> OutboxBatch? {
-        guard let recipient = recipients[name], recipient.confirmed < last, !events.isEmpty else {
-            recipients[name]?.isBeingSent = false
-            return nil
-        }
-        let oldest = last - UInt64(events.count) + 1
-        var batch = OutboxBatch(identity: identity, entries: [])
-        var (number, bytes) = (max(recipient.confirmed + 1, oldest), 0)
-        while number <= last, batch.entries.count < OutboxBatch.entries,
-            bytes < OutboxBatch.payloadBytes
-        {
-            let event = events[Int(number - oldest)]
-            batch.entries.append(OutboxBatch.Entry(number: number, payload: event))
-            bytes += event.count
-            number += 1
-        }
-        return batch
-    }
-}
-
-extension Member {
-    /// Whether the member announces lanes.
-    var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
 }

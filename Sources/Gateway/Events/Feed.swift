@@ -39,8 +39,7 @@ package final class Feed: Sendable {
     }
 
     let limits: FeedLimits
-    /// Recognises user events that another member has sent again.
-    let repeatedEvents = Mutex(OutboxDuplicateFilter())
+    let userEvents: EventReceiver
     private let state: Mutex<State>
     private let journal: JournalStore?
     private let inboxStore: InboxStore?
@@ -53,6 +52,7 @@ package final class Feed: Sendable {
 
     init(limits: FeedLimits, first: UInt64) {
         self.limits = limits
+        userEvents = EventReceiver()
         journal = nil
         inboxStore = nil
         let inbox = Inbox(limits: limits.inbox, first: first)
@@ -66,16 +66,19 @@ package final class Feed: Sendable {
         logger: Logger
     ) async throws(JournalError) -> Feed {
         let places = try await journal.perform(.lanePositions(limit: InboxStore.positionLimit))
-        return Feed(limits: limits.ofNewest, journal, places, logger)
+        let marks = try await journal.perform(.eventMarks())
+        return Feed(limits: limits.ofNewest, journal, places, marks, logger)
     }
 
     private init(
         limits: FeedLimits,
         _ journal: JournalStore,
         _ places: [StreamPosition],
+        _ marks: EventMarks,
         _ logger: Logger
     ) {
         self.limits = limits
+        userEvents = EventReceiver(marks, in: journal)
         self.journal = journal
         let log = UInt64(max(1, WallClock.microseconds))
         let stored = journal.statistics
@@ -116,8 +119,8 @@ package final class Feed: Sendable {
                 return state.hook
             }
             hook?(nil)
-        case .serf(.event(let event)): hear(event)
-        case .abandoned, .observed, .serf: break
+        case .serf(let output): hear(serf: output)
+        case .abandoned, .observed: break
         case .received(let received, let sender, let isGossip, let acknowledgement):
             let isRepeated = isGossip && isRepeat(received)
             guard !isRepeated else { return }

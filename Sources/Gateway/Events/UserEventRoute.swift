@@ -10,12 +10,14 @@ import Wire
 
 /// `POST /events/{name}`: sends a user event to all members; the body is its payload.
 struct UserEventRoute: Sendable {
-    private static let patience: Duration = .seconds(2)
+    /// How long the node, or the journal, may take to answer.
+    private static let timeout: Duration = .seconds(2)
 
     let access: NodeAccess
     let feed: Feed
     /// For clusters without Serf.
     let outbox: EventOutbox
+    let gossip: SerfEventSender
     let keys: Idempotency
 
     func add(to router: inout Router) {
@@ -40,42 +42,36 @@ struct UserEventRoute: Sendable {
         if access.serf == nil, event.payload.count > feed.limits.eventPayloadBytes {
             throw .payloadTooLarge(limit: feed.limits.eventPayloadBytes)
         }
-        return try keys.once(request, responder, patience: Self.patience) { responder in
-            access.serf == nil ? .now(sendOverLanes(event)) : sendOverSerf(event, responder)
+        let deadline = Self.timeout + (access.serf == nil ? .zero : SerfEventSender.longestWait)
+        return try keys.once(request, responder, patience: deadline) { responder in
+            if access.serf == nil, outbox.isPrepared {
+                return Reply { () throws(Problem) in .now(try sendOverLanes(event)) }
+            }
+            Task {
+                let response = await prepareAndSend(event)
+                responder.complete { response }
+            }
+            return .later(deadline: deadline) { Problem.nodeUnresponsive.response }
         }
     }
 
-    private func sendOverLanes(_ event: UserEvent) -> Response {
-        let members = outbox.send(event)
-        feed.hear(event, from: access.snapshot().localName)
+    private func prepareAndSend(_ event: UserEvent) async -> Response {
+        do throws(Problem) {
+            let others = try access.roster.complete().otherLiveMembers.count
+            guard access.serf == nil else {
+                return Self.response(to: event, members: others, time: try await gossip.send(event))
+            }
+            await outbox.prepare()
+            return try sendOverLanes(event)
+        } catch {
+            return error.response
+        }
+    }
+
+    private func sendOverLanes(_ event: UserEvent) throws(Problem) -> Response {
+        let members = try outbox.send(event)
+        feed.hear(event, from: access.roster.localName)
         return Self.response(to: event, members: members)
-    }
-
-    private func sendOverSerf(_ event: UserEvent, _ responder: Responder) -> Reply {
-        Task {
-            let result = await access.askSerf {
-                serf,
-                _ throws(SerfRefusal) -> (UInt64, [SerfOutput]) in
-                let time = serf.eventClock.time
-                let outputs = try serf.send(
-                    event: event.name,
-                    payload: event.payload,
-                    coalesces: event.coalesces
-                )
-                return (time, outputs)
-            }
-            responder.complete {
-                switch result {
-                case nil: return Problem.nodeStopped.response
-                case .failure(let refusal)?:
-                    return Problem.serf(refusal, payloadBytes: event.payload.count).response
-                case .success(let time)?:
-                    let others = access.snapshot().otherLiveMembers.count
-                    return Self.response(to: event, members: others, time: time)
-                }
-            }
-        }
-        return .later(deadline: Self.patience) { Problem.nodeUnresponsive.response }
     }
 
     private static func response(
@@ -105,11 +101,14 @@ extension Problem {
         case .tooLong(let bytes, let limit):
             return .payloadTooLarge(limit: payloadBytes - (bytes - limit))
         case .tooManyQueries(let limit): return .tooManyQueries(limit: limit)
+        case .gossipBusy:
+            let detail = "Gossip cannot carry events this fast; the event was not sent."
+            return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)
         case .notWaiting: return .reply(.callOver, to: "query")
         }
     }
 
-    /// This node has asked so many queries that are not over.
+    /// Too many queries of this node are in progress.
     static func tooManyQueries(limit: Int) -> Problem {
         let detail = "\(limit) queries of this node are already in progress."
         return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)

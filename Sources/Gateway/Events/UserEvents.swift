@@ -8,7 +8,6 @@ package import Memberlist
 import Messaging
 import Reactor
 import Serf
-import Synchronization
 import Wire
 
 /// User events: each is a name and a payload that an application sends to all members.
@@ -39,21 +38,30 @@ extension Feed {
         guard let batch = OutboxBatch(bytes) else {
             throw .failed("the request is not a user event")
         }
-        // The lock keeps the order if a member sends again while its first call is being handled.
-        repeatedEvents.withLock { repeated in
-            for entry in batch.entries {
-                let position = StreamPosition(
-                    peer: request.caller,
-                    stream: .outbox(batch.identity),
-                    sequence: entry.number
-                )
-                guard !repeated.isRepeat(position),
-                    case .event(let event)? = try? SerfMessage(entry.payload)
-                else { continue }
-                hear(event, from: request.caller)
+        await withCheckedContinuation { continuation in
+            userEvents.receive(batch, from: request.caller) { [self] arrivals in
+                show(arrivals, from: request.caller)
+                continuation.resume()
             }
         }
         return []
+    }
+
+    /// Adds the events of a Serf cluster, on the node's thread.
+    func hear(serf output: SerfOutput) {
+        userEvents.receive(output) { [self] in show($0, from: nil) }
+    }
+
+    /// For `NodeSettings.nextSerfEventTime`.
+    package var nextSerfEventTime: UInt64? { userEvents.marks.nextSerfTime }
+
+    private func show(_ arrivals: [EventReceiver.Arrival], from sender: String?) {
+        for arrival in arrivals {
+            switch arrival {
+            case .event(let event): hear(event, from: sender)
+            case .gap: append(.gap, GapBody(undeliveredFrom: sender))
+            }
+        }
     }
 }
 

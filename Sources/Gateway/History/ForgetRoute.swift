@@ -38,7 +38,7 @@ struct ForgetRoute: Sendable {
 
     /// Removes the member here.
     private func remove(_ name: String) -> MemberHistory.Removal {
-        let removal = history.remove(name, from: access.snapshot())
+        let removal = history.remove(name, from: access.roster.soFar.snapshot)
         if removal == .removed { access.abandon(name) }
         return removal
     }
@@ -47,7 +47,7 @@ struct ForgetRoute: Sendable {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a request to forget a member")
         let name = request.parameters["name"] ?? ""
-        let snapshot = access.snapshot()
+        let snapshot = try access.roster.complete()
         let removal = remove(name)
         guard removal != .alive else { throw .memberAlive(name) }
         Task {
@@ -84,7 +84,7 @@ struct ForgetRoute: Sendable {
             )
         }
         guard members(.done(.alive)).isEmpty else { return Problem.memberAlive(name).response }
-        return Problem.noSuchMember(name, in: history.roster(access.snapshot())).response
+        return Problem.noSuchMember(name, in: access.roster.soFar.snapshot).response
     }
 
     /// What another member has made of the request.

@@ -138,3 +138,19 @@ package struct Retention: Equatable, Sendable {
 
     package init() {}
 }
+
+extension Member {
+    /// The same member, dead since that time in milliseconds since 1970.
+    func dead(since time: Int64) -> Member {
+        Member(
+            name: name,
+            address: address,
+            state: .dead,
+            incarnation: incarnation,
+            metadata: metadata,
+            protocolVersions: protocolVersions,
+            delegateVersions: delegateVersions,
+            sinceUnixMilliseconds: time
+        )
+    }
+}

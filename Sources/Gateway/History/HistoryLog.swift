@@ -144,17 +144,21 @@ struct HistoryChange {
     /// Why the member is in trouble; `nil` if it is not, or nobody knows.
     let diagnosis: Diagnosis?
 
+    /// `cause` is that of a death which no observation explains.
     init(
         _ event: MemberEvent,
         _ type: HistoryType,
         at: Int64,
-        after observations: [MemberObservation]
+        after observations: [MemberObservation],
+        cause: MemberCause? = nil
     ) {
         (self.event, self.type, self.at, self.observations) = (event, type, at, observations)
         let (name, address) = (event.member.name, event.member.address)
         diagnosis =
             switch type {
-            case .memberSuspect, .memberDead: Diagnosis(observations, of: name, at: address)
+            case .memberSuspect, .memberDead:
+                Diagnosis(observations, of: name, at: address)
+                    ?? cause.map { Diagnosis($0, of: name, at: address) }
             case .nameConflict: Diagnosis(.nameClaimed, of: name, at: address, observations)
             case .memberJoin, .memberAlive, .memberLeave: nil
             }

@@ -8,7 +8,7 @@ import Memberlist
 
 /// `GET /history`: what has happened to members, and what led to it.
 struct HistoryRoute: Sendable {
-    let access: NodeAccess
+    let roster: Roster
     let history: MemberHistory
 
     func add(to router: inout Router) {
@@ -36,11 +36,7 @@ struct HistoryRoute: Sendable {
 
     /// Refuses a name that neither a member nor the history has.
     private func requireKnown(_ name: String) throws(Problem) {
-        let roster = history.roster(access.snapshot())
-        guard roster.member(named: name) == nil, history.newest(of: name, limit: 1).isEmpty else {
-            return
-        }
-        throw .noSuchMember(name, in: roster)
+        if history.newest(of: name, limit: 1).isEmpty { _ = try roster.member(named: name) }
     }
 }
 

@@ -6,7 +6,7 @@ import Journal
 import Memberlist
 import Synchronization
 
-/// Writes the history and the former members to the journal, a second's changes at once.
+/// Writes the history and the members of the roster to the journal, a second's changes at once.
 ///
 /// So a thousand members that come and go cost one transaction a second.
 final class HistoryStore: Sendable {
@@ -18,11 +18,21 @@ final class HistoryStore: Sendable {
     /// What the journal should have.
     struct Content: Sendable {
         var former: [String: FormerMembers.Entry] = [:]
+        var living: [String: Member] = [:]
         var log: Deque<HistoryEntry> = []
+    }
+
+    /// What an earlier run has written.
+    struct Past: Sendable {
+        var former: FormerMembers
+        /// The other members that were alive or suspect.
+        var living: [String: Member] = [:]
+        var entries: [HistoryEntry] = []
     }
 
     private struct Stored: Sendable {
         var former: [String: FormerMembers.Entry] = [:]
+        var living: [String: Member] = [:]
         /// The number of the newest entry.
         var last: UInt64 = 0
     }
@@ -37,18 +47,23 @@ final class HistoryStore: Sendable {
     func load(
         retention: Retention,
         at now: ClockReading
-    ) async throws(JournalError) -> (FormerMembers, [HistoryEntry]) {
-        let members = try await journal.perform(.formerMembers())
-        let entries = try await journal.perform(.history()).compactMap(HistoryEntry.init)
-        var former = FormerMembers(retention: retention)
-        for stored in members {
-            if let entry = FormerMembers.Entry(stored, at: now) { former.insert(entry) }
+    ) async throws(JournalError) -> Past {
+        var past = Past(former: FormerMembers(retention: retention))
+        past.entries = try await journal.perform(.history()).compactMap(HistoryEntry.init)
+        for stored in try await journal.perform(.roster()) {
+            guard let member = Member(stored) else { continue }
+            if member.isPresent {
+                past.living[member.name] = member
+            } else {
+                past.former.insert(FormerMembers.Entry(member, cause: stored.cause, at: now))
+            }
         }
-        stored.withLock { stored in
-            stored = Stored(former: former.entries, last: entries.last?.number ?? 0)
+        let last = past.entries.last?.number ?? 0
+        stored.withLock { [past] stored in
+            stored = Stored(former: past.former.entries, living: past.living, last: last)
         }
-        _ = former.removeExpired(at: now.steady)
-        return (former, entries)
+        _ = past.former.removeExpired(at: now.steady)
+        return past
     }
 
     /// Writes in a moment what `content` returns then; the node's thread may call this.
@@ -72,21 +87,27 @@ final class HistoryStore: Sendable {
     /// Writes the difference between `content` and what is stored.
     private func save(_ content: Content, _ completion: @escaping @Sendable (Bool) -> Void) {
         let stored = stored.withLock { $0 }
-        let present = content.former.filter { $0.value.ending != .removed }
-        let changed = present.values.filter { stored.former[$0.member.name] !== $0 }
-        let gone = stored.former.keys.filter { present[$0] == nil }
+        let living = content.living
+        let former = content.former.filter { $0.value.ending != .removed && living[$0.key] == nil }
+        let changed =
+            former.values.filter { stored.former[$0.member.name] !== $0 }
+            .map { StoredMember($0.member, cause: $0.cause) }
+            + living.values.filter { stored.living[$0.name] != $0 }.map { StoredMember($0) }
+        let gone = (Array(stored.former.keys) + stored.living.keys).filter { name in
+            former[name] == nil && living[name] == nil
+        }
         let entries = content.log.reversed().prefix { $0.number > stored.last }.reversed()
         guard !changed.isEmpty || !gone.isEmpty || !entries.isEmpty else { return completion(true) }
         let operation = JournalOperation.updateHistory(
             adding: entries.map(StoredHistoryEntry.init),
             keepingFrom: content.log.first?.number ?? 0,
-            former: changed.map(StoredMember.init),
-            gone: Array(gone)
+            members: changed,
+            gone: gone
         )
         journal.perform(operation) { [self] result in
             guard case .success = result else { return completion(false) }
             self.stored.withLock { stored in
-                stored.former = present
+                (stored.former, stored.living) = (former, living)
                 stored.last = max(stored.last, content.log.last?.number ?? 0)
             }
             completion(true)
@@ -121,12 +142,19 @@ extension StoredHistoryEntry {
 }
 
 extension FormerMembers.Entry {
-    /// Counts the time that has passed by the time of day; `nil` for a state that no former member
-    /// has.
-    fileprivate convenience init?(_ stored: StoredMember, at now: ClockReading) {
-        guard let state = Member.State(rawValue: stored.state), state == .dead || state == .left
-        else { return nil }
-        let member = Member(
+    /// Counts the time that has passed by the time of day.
+    fileprivate convenience init(_ member: Member, cause: String?, at now: ClockReading) {
+        let passed = max(0, now.wall - member.sinceUnixMilliseconds)
+        let ending: FormerMembers.Ending = member.state == .dead ? .died : .left
+        self.init(member, cause: cause, ending, at: now.steady - passed)
+    }
+}
+
+extension Member {
+    /// `nil` for a state that this version does not know.
+    fileprivate init?(_ stored: StoredMember) {
+        guard let state = Member.State(rawValue: stored.state) else { return nil }
+        self.init(
             name: stored.name,
             address: stored.address,
             state: state,
@@ -136,19 +164,11 @@ extension FormerMembers.Entry {
             delegateVersions: Member.Versions(stored.versions.dropFirst(3)),
             sinceUnixMilliseconds: stored.sinceUnixMilliseconds
         )
-        let passed = max(0, now.wall - stored.sinceUnixMilliseconds)
-        self.init(
-            member,
-            cause: stored.cause,
-            state == .dead ? .died : .left,
-            at: now.steady - passed
-        )
     }
 }
 
 extension StoredMember {
-    fileprivate init(_ entry: FormerMembers.Entry) {
-        let member = entry.member
+    fileprivate init(_ member: Member, cause: String? = nil) {
         self.init(
             name: member.name,
             address: member.address,
@@ -157,7 +177,7 @@ extension StoredMember {
             incarnation: member.incarnation,
             metadata: member.metadata,
             versions: member.protocolVersions.bytes + member.delegateVersions.bytes,
-            cause: entry.cause
+            cause: cause
         )
     }
 }

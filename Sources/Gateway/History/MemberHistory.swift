@@ -18,6 +18,10 @@ import Wire
 package final class MemberHistory: Sendable {
     private struct State: Sendable {
         var former: FormerMembers
+        /// The other members that are alive or suspect, if there is a journal to keep them.
+        var living: [String: Member]
+        /// Those of `living` that the node has not heard of since its restart.
+        var unheard: Set<String>
         var troubles = MemberTroubles()
         var log: HistoryLog
         /// Changes of the former members, and claims of names, which no snapshot has.
@@ -29,11 +33,8 @@ package final class MemberHistory: Sendable {
         var serf: NodeAccess.SerfRequest?
     }
 
-    private struct Merged: Sendable {
-        /// The version of the node's snapshot, and the state's `changes`.
-        let source: (UInt64, UInt64)
-        let roster: MemberRoster
-    }
+    /// The names of the other members that were alive when the node last ran.
+    let remembered: [String]
 
     private let clock: @Sendable () -> ClockReading
     private let store: HistoryStore?
@@ -42,7 +43,6 @@ package final class MemberHistory: Sendable {
     private let isEmpty: Atomic<Bool>
     /// The state's `changes`, to be read without its lock.
     private let changes = Atomic<UInt64>(0)
-    private let merged = Mutex<Merged?>(nil)
     private let expiry = Alarm()
 
     /// Makes an empty history, which ends with the process.
@@ -50,7 +50,7 @@ package final class MemberHistory: Sendable {
         retention: Retention = Retention(),
         clock: @escaping @Sendable () -> ClockReading = { .now }
     ) {
-        self.init(FormerMembers(retention: retention), [], store: nil, clock)
+        self.init(.init(former: FormerMembers(retention: retention)), store: nil, clock)
     }
 
     /// Makes a history that goes on where the journal's ends; no other one may use that journal.
@@ -60,21 +60,23 @@ package final class MemberHistory: Sendable {
         clock: @escaping @Sendable () -> ClockReading = { .now }
     ) async throws(JournalError) -> MemberHistory {
         let store = HistoryStore(journal)
-        let (former, entries) = try await store.load(retention: retention, at: clock())
-        return MemberHistory(former, entries, store: store, clock)
+        let past = try await store.load(retention: retention, at: clock())
+        return MemberHistory(past, store: store, clock)
     }
 
     private init(
-        _ former: FormerMembers,
-        _ entries: [HistoryEntry],
+        _ past: HistoryStore.Past,
         store: HistoryStore?,
         _ clock: @escaping @Sendable () -> ClockReading
     ) {
         (self.clock, self.store) = (clock, store)
         // Microseconds since 1970, as in the log of events: higher than those of an earlier run.
-        let log = HistoryLog(entries, above: UInt64(max(1, clock().wall)) * 1_000)
-        isEmpty = Atomic(former.entries.isEmpty)
-        state = Mutex(State(former: former, log: log))
+        let log = HistoryLog(past.entries, above: UInt64(max(1, clock().wall)) * 1_000)
+        isEmpty = Atomic(past.former.entries.isEmpty)
+        remembered = past.living.keys.sorted()
+        state = Mutex(
+            State(former: past.former, living: past.living, unheard: Set(remembered), log: log)
+        )
     }
 
     /// Runs `whenChanged` after a change that the node does not publish; it must not block.
@@ -101,6 +103,7 @@ package final class MemberHistory: Sendable {
     package func hear(_ news: NodeEvent) {
         switch news {
         case .changed(let event, let isSelf):
+            if !isSelf { noteLiving(event) }
             guard let type = HistoryType(event), !isSelf || type == .nameConflict else { return }
             hear(event, type)
         case .observed(let observation):
@@ -111,6 +114,35 @@ package final class MemberHistory: Sendable {
         case .serf(.report(.reaped(let member))): hide(member.name.text)
         case .received, .abandoned, .serf: break
         }
+    }
+
+    private func noteLiving(_ event: MemberEvent) {
+        guard let store else { return }
+        let name = event.member.name
+        state.withLock { state in
+            state.unheard.remove(name)
+            switch event {
+            case .joined(let member), .updated(let member): state.living[name] = member
+            case .died, .left: state.living[name] = nil
+            case .suspected, .recovered, .conflict: break
+            }
+        }
+        store.changed { [weak self] in self?.content }
+    }
+
+    /// Lists the members from before the restart as dead if the node has not heard of them.
+    ///
+    /// Call this on the node's thread.
+    func declareUnheardMembersDead() -> [Member] {
+        let now = clock().wall
+        let dead = state.withLock { state in
+            state.unheard.sorted().compactMap { state.living[$0]?.dead(since: now) }
+        }
+        for member in dead {
+            noteLiving(.died(member))
+            hear(.died(member), .memberDead, cause: .notReturned)
+        }
+        return dead
     }
 
     /// Hides a member that the members of its Serf cluster have forgotten.
@@ -129,14 +161,14 @@ package final class MemberHistory: Sendable {
         if isNews { announce() }
     }
 
-    private func hear(_ event: MemberEvent, _ type: HistoryType) {
+    private func hear(_ event: MemberEvent, _ type: HistoryType, cause: MemberCause? = nil) {
         let now = clock()
         let name = event.member.name
         let (observations, number) = state.withLock { state in
             let known = state.troubles.of(name, lastAnswer: state.lastAnswer(name))
             return (known, state.log.next)
         }
-        let change = HistoryChange(event, type, at: now.wall, after: observations)
+        let change = HistoryChange(event, type, at: now.wall, after: observations, cause: cause)
         // Writing the entry takes longest, so it happens without the lock.
         let entry = change.entry(number)
         state.withLock { state in
@@ -192,30 +224,16 @@ package final class MemberHistory: Sendable {
 
     // MARK: Any thread
 
-    /// Adds the former members to a snapshot; its version grows with their changes, too.
-    func roster(_ snapshot: MemberSnapshot) -> MemberSnapshot { members(in: snapshot).snapshot }
-
-    /// The version of the roster of a snapshot that has this version.
-    func version(of snapshot: UInt64) -> UInt64 {
-        if !isEmpty.load(ordering: .acquiring) { removeExpired() }
-        return snapshot &+ changes.load(ordering: .relaxed)
+    /// How often the former members have changed; removes those whose time is over.
+    var changeCount: UInt64 {
+        if hasFormerMembers { removeExpired() }
+        return changes.load(ordering: .relaxed)
     }
 
-    /// The same with the causes of deaths.
-    func members(in snapshot: MemberSnapshot) -> MemberRoster {
-        guard !isEmpty.load(ordering: .acquiring) else {
-            return MemberRoster(snapshot, changes: changes.load(ordering: .relaxed))
-        }
-        removeExpired()
-        return merged.withLock { merged in
-            let changes = changes.load(ordering: .relaxed)
-            if let merged, merged.source == (snapshot.version, changes) { return merged.roster }
-            let entries = state.withLock { $0.former.entries }
-            let roster = MemberRoster(snapshot, entries, changes: changes)
-            merged = Merged(source: (snapshot.version, changes), roster: roster)
-            return roster
-        }
-    }
+    var hasFormerMembers: Bool { !isEmpty.load(ordering: .acquiring) }
+
+    /// The members that died, left or were removed, by their names.
+    var formerMembers: [String: FormerMembers.Entry] { state.withLock { $0.former.entries } }
 
     /// What this node has observed of each member since that member last answered directly, the
     /// oldest first; members without trouble are missing.
@@ -254,8 +272,8 @@ package final class MemberHistory: Sendable {
     }
 
     /// Removes a former member, so that it is not shown any more.
-    func remove(_ name: String, from snapshot: MemberSnapshot) -> Removal {
-        guard let member = roster(snapshot).member(named: name) else { return .unknown }
+    func remove(_ name: String, from roster: MemberSnapshot) -> Removal {
+        guard let member = roster.member(named: name) else { return .unknown }
         guard member.state == .dead || member.state == .left else { return .alive }
         let now = clock().steady
         state.withLock { state in
@@ -328,7 +346,7 @@ package final class MemberHistory: Sendable {
 
     /// What the journal should have.
     private var content: HistoryStore.Content {
-        state.withLock { HistoryStore.Content(former: $0.former.entries, log: $0.log.entries) }
+        state.withLock { .init(former: $0.former.entries, living: $0.living, log: $0.log.entries) }
     }
 
     /// Writes what the journal does not have yet; call this before the journal is closed.

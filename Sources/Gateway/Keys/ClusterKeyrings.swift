@@ -10,6 +10,9 @@ import Serf
 /// carry a key only where gossip is encrypted: a lane is then sealed, and a node without keys has
 /// none to tell.
 struct ClusterKeyrings: Sendable {
+    /// The longest wait for the members of a Serf cluster to say whether they store their keys.
+    private static let savingTimeout = Duration.seconds(3)
+
     let access: NodeAccess
     let serf: SerfLink
     /// Changes this node's own ring.
@@ -26,11 +29,14 @@ struct ClusterKeyrings: Sendable {
     ) async throws(Problem) -> ClusterKeysBody {
         // Without keys of its own the node must not ask: nothing would be encrypted.
         _ = try await editor.perform(.list)
-        let snapshot = access.snapshot()
-        let rings = try await ask(.list, in: snapshot, within: timeout)
+        let snapshot = try access.roster.complete()
+        var rings = try await ask(.list, in: snapshot, within: timeout)
+        let saving = await membersThatSave(rings, in: snapshot, within: timeout)
+        rings.note(saving)
         guard change != .list else { return rings.body(for: .list, in: snapshot) }
         try rings.check(change, isForced: isForced)
-        let answers = try await ask(change, in: snapshot, knowing: rings, within: timeout)
+        var answers = try await ask(change, in: snapshot, knowing: rings, within: timeout)
+        answers.note(saving)
         return answers.body(for: change, in: snapshot)
     }
 
@@ -42,7 +48,13 @@ struct ClusterKeyrings: Sendable {
     ) async throws(Problem) -> KeyAnswers {
         var answers: KeyAnswers
         if access.serf == nil {
-            answers = await call(change, in: snapshot, knowing: rings, within: timeout)
+            // Only members that have told their rings get a change. An older pingd would hand the
+            // call, and with it a new key, to the application beside it.
+            let members = snapshot.otherLiveMembers.filter { name in
+                change == .list || rings.members[name]?.ring != nil
+            }
+            answers = rings
+            answers.members.merge(await call(change, of: members, within: timeout)) { $1 }
         } else {
             answers = try await query(change, knowing: rings, within: timeout)
         }
@@ -81,6 +93,22 @@ struct ClusterKeyrings: Sendable {
         return answers
     }
 
+    /// Asks the pingd nodes of a Serf cluster whether they keep their keys over a restart.
+    ///
+    /// Serf's answer does not say so: a member without a file for its keys reports success too.
+    private func membersThatSave(
+        _ rings: KeyAnswers,
+        in snapshot: MemberSnapshot,
+        within timeout: Duration
+    ) async -> [String: Bool] {
+        guard access.serf != nil else { return [:] }
+        let nodes = snapshot.otherLiveMembers.filter { name in
+            rings.members[name]?.ring != nil && snapshot.member(named: name)?.hasLanes == true
+        }
+        let answers = await call(.list, of: nodes, within: min(timeout, Self.savingTimeout))
+        return answers.compactMapValues(\.isSaved)
+    }
+
     /// Serf's queries carry the key itself, not its name.
     private static func key(
         of change: KeyringChange,
@@ -97,32 +125,25 @@ struct ClusterKeyrings: Sendable {
 
     // MARK: Lanes
 
-    /// Calls the members that have told their rings.
-    ///
-    /// The others keep their former answer. An older pingd would hand the call, and with it a new
-    /// key, to the application beside it.
+    /// Has other members, and then this node, make a change.
     private func call(
         _ change: KeyringChange,
-        in snapshot: MemberSnapshot,
-        knowing rings: KeyAnswers,
+        of members: [String],
         within timeout: Duration
-    ) async -> KeyAnswers {
-        var answers = rings
-        let others = snapshot.otherLiveMembers
-        let outcomes = await access.callEach(
-            of: change == .list ? others : others.filter { rings.members[$0]?.ring != nil },
+    ) async -> [String: KeyAnswer] {
+        var answers = await access.callEach(
+            of: members,
             ClusterKeys.method,
             body: change.call,
             replyLimit: KeyAnswer.callBytes,
             within: timeout
-        )
-        for (member, outcome) in outcomes { answers.members[member] = KeyAnswer(outcome) }
+        ).mapValues { KeyAnswer($0) }
         // This node comes last: the others understand the former key until then.
         do throws(Problem) {
             let ring = try await editor.performAsMember(change)
-            answers.members[snapshot.localName] = .done(ring: ring.keys, isSaved: ring.saved)
+            answers[access.roster.localName] = .done(ring: ring.keys, isSaved: ring.saved)
         } catch {
-            answers.members[snapshot.localName] = .failed(error.body.detail)
+            answers[access.roster.localName] = .failed(error.body.detail)
         }
         return answers
     }

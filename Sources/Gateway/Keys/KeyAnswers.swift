@@ -23,6 +23,11 @@ enum KeyAnswer: Equatable, Sendable {
     var ring: [KeysBody.Key]? {
         if case .done(let ring, _, _) = self { ring } else { nil }
     }
+
+    /// Whether the member has its keys after a restart; `nil` if it has not told.
+    var isSaved: Bool? {
+        if case .done(_, let isSaved, _) = self { isSaved } else { nil }
+    }
 }
 
 /// The answers of all live members to one order about their keyrings.
@@ -51,7 +56,15 @@ struct KeyAnswers: Equatable, Sendable {
         throw .wouldCutOff(change, concerned.keys.sorted(), unheard: unheard.sorted())
     }
 
-    /// The answer to the client; `snapshot` tells who is dead.
+    /// Adds whether members keep their keys over a restart, by the members' names.
+    mutating func note(_ saving: [String: Bool]) {
+        for (name, isSaved) in saving {
+            guard case .done(let ring, _, let remark)? = members[name] else { continue }
+            members[name] = .done(ring: ring, isSaved: isSaved, remark: remark)
+        }
+    }
+
+    /// The answer to the client; `snapshot` is the roster, which tells who is away.
     func body(for change: KeyringChange, in snapshot: MemberSnapshot) -> ClusterKeysBody {
         let entries = members.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
             .map { ClusterKeysBody.Member($0.key, $0.value) }
@@ -59,7 +72,8 @@ struct KeyAnswers: Equatable, Sendable {
             id: change.id,
             complete: entries.allSatisfy { $0.status == ClusterKeysBody.Status.done },
             members: entries,
-            dead: snapshot.members.filter { $0.state == .dead }.map(\.name)
+            dead: snapshot.members.filter { $0.state == .dead }.map(\.name),
+            left: snapshot.members.filter { $0.state == .left }.map(\.name)
         )
     }
 }
@@ -94,9 +108,11 @@ extension KeyAnswers {
         }
         let ring = response.keys.prefix(Self.keyLimit).compactMap(Base64.decode)
         var keys = [KeysBody.Key](ring: ring)
-        // The list may have been cut, and its order is not what counts.
-        let primary = Base64.decode(response.primaryKey).map(Node.keyID)
-        for index in keys.indices { keys[index].primary = keys[index].id == primary }
+        // Serf names the primary key since 0.9.4; earlier agents list it first.
+        if !response.primaryKey.isEmpty {
+            let primary = Base64.decode(response.primaryKey).map(Node.keyID)
+            for index in keys.indices { keys[index].primary = keys[index].id == primary }
+        }
         for (key, secret) in zip(keys, ring) { self.keys[key.id] = secret }
         members[member] = .done(
             ring: isList ? keys : nil,

@@ -8,26 +8,29 @@ import Memberlist
 /// `GET /sd/prometheus`: members as Prometheus's `http_sd_config` reads them, one group of one
 /// target for each.
 ///
-/// A member that died stays a target, so that Prometheus can say that it is down.
+/// A member that died stays a target, so that Prometheus can say that it is down; but not
+/// at an address that another member has taken, whose metrics it would get. Prometheus replaces
+/// its targets with each 200, and keeps them after an error.
 struct DiscoveryRoute: Sendable {
-    let access: NodeAccess
-    let history: MemberHistory
+    let roster: Roster
     let server: ServerReference
 
     func add(to router: inout Router) {
         router.on(.get, "/sd/prometheus", for: .read) { request, _ in
             Reply { () throws(Problem) in
-                .now(response(try DiscoveryQuery(request.query)))
+                .now(try response(DiscoveryQuery(request.query)))
             }
         }
     }
 
-    private func response(_ query: DiscoveryQuery) -> Response {
-        let snapshot = history.members(in: access.snapshot()).snapshot
+    private func response(_ query: DiscoveryQuery) throws(Problem) -> Response {
+        let snapshot = try roster.complete()
         let writer = MemberWriter(server)
+        let displaced = Self.displacedMembers(of: snapshot, query, writer)
         var json = JSONWriter(capacity: 64 + 256 * snapshot.members.count)
         json.openArray()
         for member in snapshot.members where query.includes(member) {
+            guard !displaced.contains(member.name) else { continue }
             let metadata = MemberMetadata(member.metadata)
             let isSelf = snapshot.isLocal(member)
             let target =
@@ -47,6 +50,22 @@ struct DiscoveryRoute: Sendable {
         }
         json.closeArray()
         return Response(json: json)
+    }
+
+    private static func displacedMembers(
+        of snapshot: MemberSnapshot,
+        _ query: DiscoveryQuery,
+        _ writer: MemberWriter
+    ) -> Set<String> {
+        guard !snapshot.members.allSatisfy(\.isPresent) else { return [] }
+        let displaced = snapshot.displacedMembers(at: \.address)
+        guard query.port == nil else { return displaced }
+        return displaced.union(
+            snapshot.displacedMembers { member in
+                let metadata = MemberMetadata(member.metadata)
+                return writer.http(of: member, isSelf: snapshot.isLocal(member), metadata)
+            }
+        )
     }
 
     private func labels(

@@ -14,13 +14,13 @@ final class MembersRoute: Sendable {
     /// Entries of the history in `GET /members/{name}`.
     private static let shownHistory = 10
 
-    private let access: NodeAccess
+    private let roster: Roster
     private let history: MemberHistory
     private let server: ServerReference
     private let rendered = Mutex<(version: UInt64, response: Response)?>(nil)
 
-    init(access: NodeAccess, history: MemberHistory, server: ServerReference) {
-        self.access = access
+    init(roster: Roster, history: MemberHistory, server: ServerReference) {
+        self.roster = roster
         self.history = history
         self.server = server
     }
@@ -39,10 +39,10 @@ final class MembersRoute: Sendable {
             return .now(unchanged(request) ?? response(to: request, .all))
         }
         let query = try MembersQuery(request.query)
-        guard let after = query.after, query.wait > .zero, version <= after
+        guard let after = query.after, query.wait > .zero, roster.version <= after
         else { return .now(response(to: request, query.filter)) }
         return .parked(on: .members, deadline: query.wait) { [self] last in
-            guard last || version > after else { return nil }
+            guard last || roster.version > after else { return nil }
             return response(to: request, query.filter)
         }
     }
@@ -50,20 +50,15 @@ final class MembersRoute: Sendable {
     /// The whole list as it was last rendered, if nothing has changed since.
     private func unchanged(_ request: Request) -> Response? {
         guard !request.fields.contains("If-None-Match") else { return nil }
-        let version = version
+        let version = roster.version
         return rendered.withLock { rendered in
             guard let rendered, rendered.version == version else { return nil }
             return rendered.response
         }
     }
 
-    /// The version of `roster`, which costs less.
-    private var version: UInt64 { history.version(of: access.version()) }
-
-    private var roster: MemberRoster { history.members(in: access.snapshot()) }
-
     private func response(to request: Request, _ filter: MemberFilter) -> Response {
-        let roster = roster
+        let roster = roster.soFar
         let snapshot = roster.snapshot
         if let response = Self.notModified(request, snapshot) { return response }
         guard filter == .all else {
@@ -84,12 +79,10 @@ final class MembersRoute: Sendable {
 
     private func single(_ request: Request) throws(Problem) -> Response {
         try request.query.allow()
-        let roster = roster
+        let roster = roster.soFar
         let snapshot = roster.snapshot
         let name = request.parameters["name"] ?? ""
-        guard let member = snapshot.member(named: name) else {
-            throw .noSuchMember(name, in: snapshot)
-        }
+        let member = try roster.member(named: name)
         if let response = Self.notModified(request, snapshot) { return response }
         let entries = history.newest(of: name, limit: Self.shownHistory)
         let writer = MemberWriter(server)
@@ -195,12 +188,13 @@ struct MemberWriter {
         speaksTLS = server.speaksTLS
     }
 
-    func list(_ roster: MemberRoster, including filter: MemberFilter = .all) -> [UInt8] {
+    func list(_ roster: RosterSnapshot, including filter: MemberFilter = .all) -> [UInt8] {
         let (snapshot, causes) = (roster.snapshot, roster.causes)
         var json = JSONWriter(capacity: 256 + 384 * snapshot.members.count)
         json.openObject()
         json.member("self", snapshot.localName)
         json.member("version", snapshot.version)
+        json.member("complete", roster.isComplete)
         json.key("counts")
         MembersBody.Counts(snapshot).write(to: &json)
         json.key("members")
@@ -216,7 +210,7 @@ struct MemberWriter {
     }
 
     /// Writes a member with its newest entries of the history.
-    func single(_ member: Member, in roster: MemberRoster, _ history: [HistoryEntry]) -> [UInt8] {
+    func single(_ member: Member, in roster: RosterSnapshot, _ history: [HistoryEntry]) -> [UInt8] {
         var json = JSONWriter(capacity: 512 + history.reduce(0) { $0 + $1.size })
         write(
             member,
@@ -296,9 +290,4 @@ extension VersionsBody {
     init(_ versions: Member.Versions) {
         self.init(min: versions.min, max: versions.max, current: versions.current)
     }
-}
-
-extension MemberSnapshot {
-    /// Compares the bytes of names; `==` would also equate other spellings of a character.
-    func isLocal(_ member: Member) -> Bool { member.name.utf8.elementsEqual(localName.utf8) }
 }

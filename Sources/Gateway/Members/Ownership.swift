@@ -66,8 +66,7 @@ struct FNVHash: Sendable {
 
 /// `GET /owner?key=`: which member owns a key.
 struct OwnerRoute: Sendable {
-    let access: NodeAccess
-    let history: MemberHistory
+    let roster: Roster
     let server: ServerReference
 
     func add(to router: inout Router) {
@@ -84,7 +83,7 @@ struct OwnerRoute: Sendable {
                 reason: "The parameter key is missing; write /owner?key=user-42."
             )
         }
-        let snapshot = history.roster(access.snapshot())
+        let snapshot = try roster.complete()
         let (owner, candidates) = Ownership(of: key).owner(in: snapshot)
         guard let owner else { throw .noLiveMember }
         // An `OwnerBody`, whose member is written like those of the list.

@@ -113,7 +113,7 @@ final class MetadataEditor: Sendable {
 
     init(access: NodeAccess) {
         self.access = access
-        metadata = Mutex(OwnMetadata(access.localMember?.metadata ?? []))
+        metadata = Mutex(OwnMetadata(access.roster.localMember?.metadata ?? []))
     }
 
     var present: OwnMetadata { metadata.withLock { $0 } }

@@ -15,7 +15,6 @@ struct MetricsRoute: Sendable {
     private static let patience: Duration = .seconds(2)
 
     let access: NodeAccess
-    let history: MemberHistory
     let server: ServerReference
     let counts: NamedCounts
     let registry: MetricsRegistry
@@ -63,7 +62,7 @@ struct MetricsRoute: Sendable {
         let readiness = access.readiness()
         writer.write(
             .gauge("pingd_node_ready", "1 if GET /readyz returns 200."),
-            readiness.isReady
+            access.isReady
         )
         writer.write(
             .gauge(
@@ -89,7 +88,7 @@ struct MetricsRoute: Sendable {
     /// `memberlist_node_instances` forgets a dead member after half a minute, before an alert can
     /// fire.
     private func writeMembers(to writer: inout ExpositionWriter) {
-        let members = history.members(in: access.snapshot()).snapshot.members
+        let members = access.roster.soFar.snapshot.members
         writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
         for state in Member.State.allCases {
             let count = members.count { $0.state == state }

@@ -35,10 +35,3 @@ extension NodeAccess {
         }
     }
 }
-
-extension MemberSnapshot {
-    /// The names of the other members that are alive or suspect.
-    var otherLiveMembers: [String] {
-        members.filter { $0.isPresent && !isLocal($0) }.map(\.name)
-    }
-}

@@ -15,16 +15,13 @@ struct NodeAccess: Sendable {
         @Sendable (@escaping @Sendable (inout SerfParticipant, Instant) -> [SerfOutput]) async ->
         Bool
 
-    /// The members as last published; never waits.
-    var snapshot: @Sendable () -> MemberSnapshot
-    /// The version of that snapshot.
-    var version: @Sendable () -> UInt64
+    let roster: Roster
     var readiness: @Sendable () -> Node.Readiness
     /// The latest probe of each member with a higher number than `after`; never waits.
     var latestProbes: @Sendable (_ after: UInt64?) -> LatestProbes.Page
     /// Sends one message.
     var send: @Sendable (SendOrder, @escaping Completion<Result<[Delivery], SendError>>) -> Void
-    /// Queues a broadcast and completes with the number of members that gossip may reach.
+    /// Queues a broadcast, and completes with the number of other members that are alive.
     var broadcast:
         @Sendable ([UInt8], RequestClaim, @escaping Completion<Result<Int, BroadcastError>>) -> Void
     /// Calls a member's method; the listener runs on the node's thread and must not block.
@@ -33,7 +30,7 @@ struct NodeAccess: Sendable {
     var serve: @Sendable (_ method: String, @escaping NodeSettings.CallHandler) -> Void
     /// Completes with `nil` when the node has stopped.
     var report: @Sendable (@escaping Completion<NodeReport?>) -> Void
-    /// The hook runs after each new snapshot and must not block.
+    /// The hook runs after each change of the members or the readiness, and must not block.
     var whenPublished: @Sendable (@escaping @Sendable () -> Void) -> Void
     /// Gossips new metadata and completes when all members have been told.
     var updateMetadata:
@@ -58,19 +55,26 @@ struct NodeAccess: Sendable {
     var roundTrip: @Sendable (_ member: String) -> Duration? = { _ in nil }
     /// Ends the search for a dead member.
     var abandon: @Sendable (_ member: String) -> Void = { _ in }
+    /// Whether the node can call other members.
+    var hasLanes = true
     /// Asks the node's membership in a Serf cluster (`Node.withSerf`); `nil` without one.
     var serf: SerfRequest?
 }
 
 extension NodeAccess {
-    init(_ node: Node) {
-        self.init(
+    init(_ node: Node, history: MemberHistory, search: ClusterSearch = .joinList) {
+        let table = Roster.Table(
             snapshot: { node.snapshot },
             version: { node.snapshotVersion },
             readiness: { node.readiness },
+            perform: { node.perform($0) }
+        )
+        self.init(
+            roster: Roster(table, history: history, search: search),
+            readiness: { node.readiness },
             latestProbes: { node.latestProbes.page(after: $0) },
             send: { node.send($0, completion: $1) },
-            broadcast: { node.queueBroadcast($0, claim: $1, completion: $2) },
+            broadcast: { node.broadcastToAll($0, claim: $1, completion: $2) },
             call: { node.call($0, $1) },
             // A node that has stopped gets no calls.
             serve: { try? node.serve($0, $1) },
@@ -88,7 +92,8 @@ extension NodeAccess {
             whenMeasured: { node.whenMeasured($0) },
             lastAnswer: { node.latestProbes.lastAnswer(of: $0) },
             roundTrip: { node.latestProbes.roundTrip(to: $0) },
-            abandon: { node.abandon($0) }
+            abandon: { node.abandon($0) },
+            hasLanes: node.hasLanes
         )
         if node.speaksSerf { serf = { await node.withSerf($0) } }
     }
@@ -101,11 +106,8 @@ extension NodeAccess {
         return access
     }
 
-    /// This node as the other members see it.
-    var localMember: Member? {
-        let snapshot = snapshot()
-        return snapshot.member(named: snapshot.localName)
-    }
+    /// Whether the node takes requests: it has found its cluster, and is not leaving.
+    var isReady: Bool { readiness().isReady && roster.isComplete }
 }
 
 /// Asks the node for one report at a time, however many requests wait for it.

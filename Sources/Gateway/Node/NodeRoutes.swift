@@ -60,7 +60,7 @@ struct SelfRoute: Sendable {
             healthScore: report.healthScore,
             protocolVersions: VersionsBody(report.protocolVersions),
             delegateVersions: VersionsBody(report.delegateVersions),
-            ready: readiness.isReady,
+            ready: access.isReady,
             joined: readiness.hasJoined,
             leaving: report.isLeaving,
             permissions: permissions?.map(\.rawValue),
@@ -101,7 +101,7 @@ struct HealthRoute: Sendable {
     /// Why the node is not ready; `nil` when it is.
     private func unreadiness(_ trouble: JournalError?) -> String? {
         let readiness = access.readiness()
-        if readiness.isReady {
+        if access.isReady {
             switch trouble {
             case nil: return nil
             case .misplaced: return "The data directory was deleted, moved or replaced."
@@ -109,6 +109,7 @@ struct HealthRoute: Sendable {
             }
         }
         if readiness.isLeaving { return "The node is leaving the cluster." }
+        if readiness.isReady { return "The node is still looking for members of its cluster." }
         return "The node has not reached another member of the cluster yet."
     }
 
@@ -126,6 +127,8 @@ struct LeaveRoute: Sendable {
     private static let grace: Duration = .seconds(2)
 
     let access: NodeAccess
+    /// Sends the user events that were accepted; takes at most `EventsAndQueries.finishTimeout`.
+    let finish: @Sendable () async -> Void
     /// Runs when the response is on its way; pingd then ends.
     let whenLeft: @Sendable () -> Void
 
@@ -138,11 +141,15 @@ struct LeaveRoute: Sendable {
     private func leave(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
-        access.leave(timeout) { result in
-            responder.complete { Self.response(to: result) }
-            whenLeft()
+        Task {
+            await finish()
+            access.leave(timeout) { result in
+                responder.complete { Self.response(to: result) }
+                whenLeft()
+            }
         }
-        return .later(deadline: timeout * 2 + Self.grace) { Problem.nodeUnresponsive.response }
+        let deadline = EventsAndQueries.finishTimeout + timeout * 2 + Self.grace
+        return .later(deadline: deadline) { Problem.nodeUnresponsive.response }
     }
 
     private static func response(to result: Result<Void, LeaveError>) -> Response {

@@ -53,10 +53,7 @@ final class NodesRoute: Sendable {
 
     private func read(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
         let name = request.parameters["name"] ?? ""
-        let snapshot = access.snapshot()
-        guard let member = snapshot.member(named: name) else {
-            throw .noSuchMember(name, in: snapshot)
-        }
+        let member = try access.roster.member(named: name)
         guard member.isPresent else { throw .proxyNotAlive(name) }
         let wait = try request.query.wait() ?? .zero
         let timeout = Self.patience + min(wait, Self.longestWait)

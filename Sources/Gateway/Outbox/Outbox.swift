@@ -129,12 +129,8 @@ final class Outbox: Sendable {
                 state.isLookingForMembers = false
                 return state.deliveries.filter { $0.value == .waitsForMember }.map(\.key)
             }
-            for name in waiting where isAlive(name) { deliver(to: name) }
+            for name in waiting where access.roster.isPresent(name) { deliver(to: name) }
         }
-    }
-
-    private func isAlive(_ name: String) -> Bool {
-        access.snapshot().member(named: name)?.isPresent ?? false
     }
 
     // MARK: One recipient
@@ -143,11 +139,11 @@ final class Outbox: Sendable {
     private func deliver(to name: String) {
         let runs = state.withLock { state in
             let runs = state.deliveries[name].map { $0 != .waitsForMember } ?? false
-            // Noted before `isAlive` is asked: `membersChanged` handles a change after that.
+            // Noted before the roster is asked: `membersChanged` handles a change after that.
             state.deliveries[name] = runs ? .mustReadAgain : .waitsForMember
             return runs
         }
-        guard !runs, isAlive(name) else { return }
+        guard !runs, access.roster.isPresent(name) else { return }
         let isFirst = state.withLock { state in
             guard state.deliveries[name] == .waitsForMember else { return false }
             state.deliveries[name] = .runs
@@ -159,7 +155,7 @@ final class Outbox: Sendable {
     private func sendAll(to name: String) async {
         var isEmpty = false
         do throws(JournalError) {
-            while !isEmpty, isAlive(name) {
+            while !isEmpty, access.roster.isPresent(name) {
                 state.withLock { $0.deliveries[name] = .runs }
                 let messages = try await journal.perform(
                     .due(

@@ -61,13 +61,13 @@ struct OutboxBatch: Equatable, Sendable {
         return bytes
     }
 
-    fileprivate static func take(_ count: Int, from bytes: inout ArraySlice<UInt8>) -> UInt64? {
+    static func take(_ count: Int, from bytes: inout ArraySlice<UInt8>) -> UInt64? {
         guard bytes.count >= count else { return nil }
         defer { bytes = bytes.dropFirst(count) }
         return bytes.prefix(count).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    fileprivate static func put(_ number: UInt64, _ count: Int, to bytes: inout [UInt8]) {
+    static func put(_ number: UInt64, _ count: Int, to bytes: inout [UInt8]) {
         for byte in (0..<count).reversed() {
             bytes.append(UInt8(truncatingIfNeeded: number >> (8 * byte)))
         }

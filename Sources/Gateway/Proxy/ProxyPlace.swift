@@ -32,7 +32,7 @@ extension GatewayServices {
         ProxyRoute(
             scope: scope,
             access: access,
-            heads: ProxyHead(name: access.snapshot().localName),
+            heads: ProxyHead(name: access.roster.localName),
             takesTokens: admission.takesTokens,
             patience: proxy?.patience ?? .seconds(65),
             counts: proxyCounts,

@@ -47,11 +47,11 @@ struct ProxyRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let name = request.parameters["member"] ?? ""
-        let snapshot = access.snapshot()
-        let member = try member(name, snapshot)
+        guard try access.roster.member(named: name).isPresent else { throw .proxyNotAlive(name) }
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
+        let isLocal = name.utf8.elementsEqual(access.roster.localName.utf8)
         // This node is one intermediary, and another member the next.
-        let hops = ForwardLimit(request, hops: snapshot.isLocal(member) ? 1 : 2)
+        let hops = ForwardLimit(request, hops: isLocal ? 1 : 2)
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         let target = ApplicationTarget(request)
         var head = try heads.request(request, at: target, hidesToken: takesTokens())
@@ -83,14 +83,6 @@ struct ProxyRoute: Sendable {
             let host = HostName.split(request.fields["Host"] ?? "").host
             guard HostName.canonical(host) == name else { throw .proxyElsewhere(name) }
         case .elsewhere(let address): throw .proxyElsewhere(address)
-        }
-    }
-
-    private func member(_ name: String, _ snapshot: MemberSnapshot) throws(Problem) -> Member {
-        guard let member = snapshot.member(named: name) else { throw .noSuchMember(name) }
-        switch member.state {
-        case .alive, .suspect: return member
-        case .dead, .left: throw .proxyNotAlive(name)
         }
     }
 

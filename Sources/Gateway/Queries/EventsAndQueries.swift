@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPServer
+import Journal
 
 /// The parts behind user events and queries: what applications send to all members, and ask them.
 ///
 /// In a Serf cluster both go by Serf's gossip, so that its agents take part; otherwise by calls
 /// over lanes, which only pingd nodes have.
 struct EventsAndQueries: Sendable {
+    /// How long a node that stops goes on sending the events that it has accepted.
+    static let finishTimeout = Duration.seconds(2)
+
     private let access: NodeAccess
     private let feed: Feed
     private let server: ServerReference
     private let outbox: EventOutbox
+    private let gossip: SerfEventSender
     private let asker: QueryAsker
     /// The queries that wait for an application.
     private let queries = CallBroker(countedAs: "queries")
@@ -19,7 +24,9 @@ struct EventsAndQueries: Sendable {
         self.access = access
         self.feed = feed
         self.server = server
-        outbox = EventOutbox(access)
+        let (journal, marks) = (feed.userEvents.journal, feed.userEvents.marks)
+        outbox = EventOutbox(access, journal: journal, unfinished: marks.unfinishedOutbox)
+        gossip = SerfEventSender(access)
         asker = QueryAsker(access, serf, answerLimit: queries.bodyLimit)
     }
 
@@ -27,7 +34,8 @@ struct EventsAndQueries: Sendable {
     var statistics: NamedCounts.Counts { queries.statistics }
 
     func add(to routes: inout Router, keys: Idempotency) {
-        UserEventRoute(access: access, feed: feed, outbox: outbox, keys: keys).add(to: &routes)
+        UserEventRoute(access: access, feed: feed, outbox: outbox, gossip: gossip, keys: keys)
+            .add(to: &routes)
         WorkerRoute(work: .queries, broker: queries).add(to: &routes)
         let wake: @Sendable () -> Void = { [server] in server.wake(.queries) }
         QueryRoute(access: access, asker: asker, wake: wake).add(to: &routes)
@@ -46,6 +54,17 @@ struct EventsAndQueries: Sendable {
 
     /// Sends events to members that are back; call this when the member list changes.
     func membersChanged() { outbox.membersChanged() }
+
+    /// Refuses further events, and waits until the members that are alive have the accepted ones.
+    func finish() async {
+        outbox.end()
+        gossip.end()
+        let end = ContinuousClock.now + Self.finishTimeout
+        while .now < end, await gossip.isSending || outbox.isSending {
+            guard (try? await Task.sleep(for: .milliseconds(10))) != nil else { break }
+        }
+        await outbox.saveOutcome()
+    }
 }
 
 extension Topic {

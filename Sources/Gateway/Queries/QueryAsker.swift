@@ -40,7 +40,7 @@ final class QueryAsker: Sendable {
         guard underWay.add(1, ordering: .relaxed).newValue <= Self.limit else {
             throw .tooManyQueries(limit: Self.limit)
         }
-        let members = try order.members(in: access.snapshot())
+        let members = try order.members(in: access.roster.complete())
         if access.serf == nil {
             await call(members, order, answers)
         } else {

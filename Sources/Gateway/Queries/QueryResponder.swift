@@ -39,7 +39,7 @@ struct QueryResponder: Sendable {
         let timeout = min(.nanoseconds(max(0, query.timeout)), Self.longestWait)
         let limit = QueryResponse.payloadLimit(
             to: query.key,
-            from: MemberName(access.snapshot().localName),
+            from: MemberName(access.roster.localName),
             within: SerfSettings().responseBytes
         )
         let answering = Task { [broker] in

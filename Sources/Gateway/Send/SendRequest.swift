@@ -194,15 +194,18 @@ struct SendRequest {
     func order(by access: NodeAccess) throws(Problem) -> SendOrder {
         let members: Recipients
         switch recipients {
-        case .members(let recipients): members = recipients
+        case .members(let recipients):
+            if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
+            members = recipients
         case .owner(let key):
-            guard let owner = Ownership(of: key).owner(in: access.snapshot()).member else {
+            let roster = try access.roster.complete()
+            guard let owner = Ownership(of: key).owner(in: roster).member else {
                 throw .noLiveMember
             }
             members = .named([owner.name])
         case .chosen(let choice):
-            let names = try choice.members(in: access.snapshot(), roundTrip: access.roundTrip)
-            members = .named(names)
+            let roster = try access.roster.complete()
+            members = .named(try choice.members(in: roster, roundTrip: access.roundTrip))
         }
         var order = SendOrder(to: members, payload: payload, reliable: reliable, timeout: timeout)
         order.confirm = wait ?? .sent

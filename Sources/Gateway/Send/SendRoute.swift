@@ -68,8 +68,10 @@ struct SendRoute: Sendable {
             receipts.update(id, index, RecipientResultBody(delivery))
         }
         let confirm = order.confirm
-        access.send(order) { [receipts] result in
+        access.send(order) { [receipts, roster = access.roster] result in
             switch result {
+            case .failure(.unknownMembers(let names)):
+                responder.complete { roster.problem(withMissing: names).response }
             case .failure(let error):
                 responder.complete { Problem.send(error).response }
             case .success(let deliveries):
@@ -87,7 +89,7 @@ struct SendRoute: Sendable {
     }
 }
 
-/// `POST /broadcast`: gossips a message to random members.
+/// `POST /broadcast`: sends a small message to the other members, and waits for none of them.
 struct BroadcastRoute: Sendable {
     private static let patience: Duration = .seconds(2)
 
@@ -106,6 +108,7 @@ struct BroadcastRoute: Sendable {
     ) throws(Problem) -> Reply {
         let payload = try Self.payload(request)
         return try keys.once(request, responder, patience: Self.patience) { responder in
+            guard access.roster.isComplete else { return .now(Problem.membersNotKnown.response) }
             let claim = RequestClaim()
             access.broadcast(payload, claim) { result in
                 responder.complete { Self.response(to: result, bytes: payload.count) }
@@ -161,18 +164,22 @@ extension SendRoute {
         guard order.payload.count <= OutboxBatch.payloadLimit else {
             throw .payloadTooLarge(limit: OutboxBatch.payloadLimit)
         }
-        let snapshot = access.snapshot()
+        let roster = access.roster.soFar
+        let snapshot = roster.snapshot
         let recipients = Self.names(order.recipients, in: snapshot)
         let absent = recipients.filter { snapshot.member(named: $0) == nil }
         let (ttl, patience) = (message.ttl ?? Self.lifetime, order.timeout + Reply.journalPatience)
         let (wait, timeout) = (message.wait, order.timeout)
         return try keys.once(request, responder, patience: patience) { responder in
             .fromJournal(responder, after: timeout) { () throws(JournalError) in
-                // The node forgets a dead member after a while; the journal still knows its name.
+                // The journal knows members that the node has not found again after a restart.
                 let unknown =
                     absent.isEmpty
                     ? [] : try await outbox.journal.perform(.unknownMembers(of: absent))
-                guard unknown.isEmpty else { return Problem.unknownMembers(unknown).response }
+                guard unknown.isEmpty else {
+                    return (roster.isComplete ? Problem.unknownMembers(unknown) : .membersNotKnown)
+                        .response
+                }
                 let sent = SentMessage(
                     id: MessageID.now(),
                     confirm: wait ?? .delivered,

@@ -56,7 +56,7 @@ package final class SerfLink: Sendable {
         case .query(let query): handOn(.query(query))
         case .changeKeys(let operation, let key, let query):
             handOn(.keys(operation, key: key, query))
-        case .broadcast, .announceLeave, .send, .report, .event: break
+        case .broadcast, .announceLeave, .send, .report, .event, .eventsBegin, .eventsMissed: break
         }
     }
 

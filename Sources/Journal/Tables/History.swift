@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What has happened to members, and the members that died or left.
+/// What has happened to members, and the roster.
 ///
-/// `Gateway/History/HistoryStore` writes them, and reads them at the start.
+/// `Gateway/History/HistoryStore` writes them, and reads them at the start. The table
+/// `former_member` has the living members too; version 0.2.0 skips their rows.
 extension JournalOperation {
-    /// Stores what has happened to members: new entries, and members that died or left.
+    /// Stores what has happened to members: new entries, and the members that have changed.
     ///
     /// The caller limits both, and says what is too much.
     ///
     /// - `first`: the number of the oldest entry to keep.
-    /// - `gone`: names of members that are no former members any more.
+    /// - `gone`: names of members that the roster has no more.
     package static func updateHistory(
         adding entries: [StoredHistoryEntry],
         keepingFrom first: UInt64,
-        former: [StoredMember],
+        members: [StoredMember],
         gone: [String]
     ) -> Self where Answer == Void {
         let bytes =
             entries.reduce(0) { $0 + $1.json.count + $1.member.utf8.count + 64 }
-            + former.reduce(0) { $0 + $1.metadata.count + 2 * $1.name.utf8.count + 128 }
+            + members.reduce(0) { $0 + $1.metadata.count + 2 * $1.name.utf8.count + 128 }
             + gone.reduce(0) { $0 + $1.utf8.count }
         return .writing(bytes: bytes) { journal throws(StorageFailure) in
             let connection = journal.connection
@@ -27,7 +28,7 @@ extension JournalOperation {
             for name in gone {
                 try connection.run("DELETE FROM former_member WHERE name = ?", [.name(name)])
             }
-            for member in former { try member.save(connection) }
+            for member in members { try member.save(connection) }
         }
     }
 
@@ -53,8 +54,8 @@ extension JournalOperation {
         }
     }
 
-    /// Returns the members that died or left, in the order in which they did.
-    package static func formerMembers() -> Self where Answer == [StoredMember] {
+    /// Returns the members, in the order in which they got their states.
+    package static func roster() -> Self where Answer == [StoredMember] {
         .reading { journal throws(StorageFailure) in
             var members: [StoredMember] = []
             try journal.connection.each(
@@ -122,14 +123,14 @@ package struct StoredHistoryEntry: Equatable, Sendable {
     }
 }
 
-/// A member that died or left, as it was then.
+/// A member as the node last knew it.
 package struct StoredMember: Equatable, Sendable {
     package var name: String
     /// Host and port of its gossip address.
     package var address: String
-    /// `dead` or `left`.
+    /// `alive`, `dead` or `left`.
     package var state: String
-    /// When the member died or left, in milliseconds since 1970-01-01T00:00:00Z.
+    /// When the member got its state, in milliseconds since 1970-01-01T00:00:00Z.
     package var sinceUnixMilliseconds: Int64
     package var incarnation: UInt32
     package var metadata: [UInt8]

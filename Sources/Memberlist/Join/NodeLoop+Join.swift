@@ -122,6 +122,8 @@ extension NodeLoop {
 
     /// The node has reached another member, by its own join or by the other's.
     func markJoined() {
+        // The snapshot comes first, or a reader would take the old one for the whole cluster.
+        publishIfChanged()
         published.readiness.hasJoined = true
         published.readiness.joinFailures = []
     }

@@ -29,6 +29,8 @@ final class LanePool {
     var choice: LaneChoice
     var counts = LaneCounts()
     private(set) var peers: [MemberName: PeerLane] = [:]
+    /// How far dropped lanes had come; a peer that was away sends its unconfirmed messages again.
+    private var formerPositions: [MemberName: LanePosition] = [:]
     /// Lanes to flush at the end of this turn.
     private var touchedPeers: [PeerLane] = []
     private var lastConnection: UInt64 = 0
@@ -121,7 +123,8 @@ final class LanePool {
             epoch: newEpoch(),
             settings: settings,
             seed: generator.next(),
-            journal: node.settings.acceptedBefore?(member.name.text),
+            journal: formerPositions[member.name]
+                ?? node.settings.acceptedBefore?(member.name.text),
             at: now
         )
         let peer = PeerLane(
@@ -147,6 +150,10 @@ final class LanePool {
     /// Ends a lane; copies that it has not written go over streams instead.
     func drop(_ peer: PeerLane) {
         if peers[peer.name] === peer { peers[peer.name] = nil }
+        if !acknowledgesManually, let position = peer.lane.accepted {
+            if formerPositions.count >= 4 * Self.laneLimit { formerPositions = [:] }
+            formerPositions[peer.name] = position
+        }
         counts.repeatedFrames += peer.lane.repeatedFrames
         node.sendByStream(peer.end())
     }

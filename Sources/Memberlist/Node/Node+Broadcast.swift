@@ -39,19 +39,19 @@ extension Node {
         try await request { $0.broadcast(payload, name: name, timeout: timeout, $1) }
     }
 
-    /// Queues `payload` to be gossiped, without waiting for the gossip.
+    /// Queues `payload` once for each member with lanes, and in packets for some of the others.
     ///
     /// Calls `completion` once, on the node's thread, with the number of members that may receive
     /// it; it must not block. If that number is 0, nothing is queued, and neither if `claim` was
     /// taken before.
-    package func queueBroadcast(
+    package func broadcastToAll(
         _ payload: [UInt8],
         claim: RequestClaim,
         completion: @escaping @Sendable (Result<Int, BroadcastError>) -> Void
     ) {
         let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
         post { node in
-            answer.fulfil(claim.take() ? node.queueBroadcast(payload) : .failure(.cancelled))
+            answer.fulfil(claim.take() ? node.broadcastToAll(payload) : .failure(.cancelled))
         }
     }
 }
@@ -79,7 +79,36 @@ extension NodeLoop {
         scheduleFlush()
     }
 
-    /// Queues a broadcast, without an answer at its end.
+    /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
+    ///
+    /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
+    /// them, members without lanes get packets of their own: as many as gossip would send.
+    fileprivate func broadcastToAll(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
+        let others = otherMembers()
+        let byLane = others.filter { lanes.hasLanes($0) }
+        guard !byLane.isEmpty else { return queueBroadcast(payload) }
+        let limit = inspect { $0.broadcastLimit }
+        guard payload.count <= limit else { return .failure(.payloadTooLarge(limit: limit)) }
+        var isQueued = byLane.allSatisfy { lanes.hasRoom(payload.count, for: $0.name) }
+        if isQueued {
+            var order = SendOrder(to: .named(byLane.map(\.name.text)), payload: payload)
+            order.timeout = Self.broadcastTimeout
+            // A refusal comes before `send` returns.
+            send(order) { if case .failure = $0 { isQueued = false } }
+        }
+        guard isQueued else { return .failure(.queueFull(limit: StreamSends.waitingLimit)) }
+        let byPacket = others.filter { !lanes.hasLanes($0) }.shuffled()
+            .prefix(inspect { $0.transmitLimit }).map(\.name.text)
+        if !byPacket.isEmpty {
+            send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) { _ in }
+        }
+        return .success(others.count)
+    }
+
+    /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
+    private static let broadcastTimeout = Duration.seconds(60)
+
+    /// Queues a broadcast for gossip, without an answer at its end.
     ///
     /// - Returns: the number of members that may receive it.
     func queueBroadcast(_ payload: [UInt8]) -> Result<Int, BroadcastError> {

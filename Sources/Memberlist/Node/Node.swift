@@ -18,6 +18,8 @@ public final class Node: Sendable {
     let lastCall = Atomic<UInt64>(0)
     /// Whether the node is a full member of a Serf cluster (``withSerf(_:)``).
     package let speaksSerf: Bool
+    /// See `NodeSettings.lanes`.
+    package let hasLanes: Bool
     /// The address that other members use: `ip:port`.
     public let advertisedAddress: String
     /// The address that the node listens on, for packets and streams: `ip:port`.
@@ -31,6 +33,7 @@ public final class Node: Sendable {
         subscribers = node.subscribers
         methods = node.methods
         speaksSerf = node.settings.speaksSerf
+        hasLanes = node.settings.lanes
         advertisedAddress = node.zones.text(of: node.advertised)
         boundAddress = "\(node.packets.address)"
     }
@@ -111,6 +114,9 @@ public final class Node: Sendable {
             post { $0.shutDown() }
         }
     }
+
+    /// Runs `work` on the node's thread, in order with `NodeSettings.news`; it must not block.
+    package func perform(_ work: @escaping @Sendable () -> Void) { post { _ in work() } }
 
     /// Runs `work` on the node's thread; drops it if the node has shut down.
     func post(_ work: @escaping @Sendable (NodeLoop) -> Void) { remote.postToNode(work) }

@@ -26,9 +26,19 @@ final class Published: Sendable {
 
     var version: UInt64 { latestVersion.load(ordering: .acquiring) }
 
+    /// A change of `isReady` or `hasJoined` runs the hooks, like a new snapshot.
     var readiness: Node.Readiness {
         get { state.withLock { $0.readiness } }
-        set { state.withLock { $0.readiness = newValue } }
+        set {
+            let hooks = state.withLock { state in
+                defer { state.readiness = newValue }
+                let isNews =
+                    state.readiness.isReady != newValue.isReady
+                    || state.readiness.hasJoined != newValue.hasJoined
+                return isNews ? state.hooks : []
+            }
+            for hook in hooks { hook() }
+        }
     }
 
     /// Replaces the snapshot, then runs the hooks.

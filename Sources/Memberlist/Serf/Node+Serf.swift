@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import Membership
 import Reactor
 package import Serf
 
@@ -18,6 +19,7 @@ extension Node {
             post { node in
                 // Taken out for the time, so that it is not copied.
                 guard var serf = node.serf.take() else { return answer.fulfil(false) }
+                serf.queuedBroadcasts = node.inspect { $0.queuedUserBroadcasts }
                 let outputs = request(&serf, node.loop.now)
                 node.serf = serf
                 node.run(outputs)

@@ -19,6 +19,7 @@ extension NodeLoop {
             seed: UInt64.random(in: .min ... .max),
             at: loop.now
         )
+        serf?.continueEvents(from: settings.nextSerfEventTime, at: loop.now)
         showCoordinate()
     }
 

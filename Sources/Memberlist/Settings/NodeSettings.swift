@@ -145,6 +145,8 @@ public struct NodeSettings: Sendable {
     ///
     /// The node then passes Serf's messages on, and keeps them from the application's.
     package var speaksSerf = false
+    /// The Lamport time after the latest Serf event that an earlier run has delivered.
+    package var nextSerfEventTime: UInt64?
 
     // MARK: Lanes
 

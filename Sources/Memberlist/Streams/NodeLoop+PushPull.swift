@@ -85,7 +85,9 @@ extension NodeLoop {
     func mergeRequest(_ remote: PushPull, size: Int, from peer: SocketAddress) {
         do throws(MergeRefusal) {
             try merge(remote, size: size, from: peer)
-            if remote.join, !isOwn(remote) { markJoined() }
+            // A regular push/pull brings the whole cluster too.
+            let hasPeers = participant.count(of: .alive) > 1 && !remote.nodes.isEmpty
+            if remote.join || hasPeers, !isOwn(remote) { markJoined() }
         } catch {
             guard let suppressed = logLimiter.allows(.mergeRefused, at: loop.now) else { return }
             logger.warning(

@@ -23,6 +23,9 @@ struct RecentMessages<Content: Hashable & Sendable>: Sendable {
         self.sizeLimit = sizeLimit
     }
 
+    /// Whether a message of this time is remembered.
+    func has(time: UInt64) -> Bool { slots[Int(time % UInt64(slots.count))]?.time == time }
+
     /// Remembers a message; throws if it is not new.
     ///
     /// `size` is what the content counts towards the limit, and `clock` the time that the next

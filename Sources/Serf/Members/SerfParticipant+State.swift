@@ -66,17 +66,7 @@ extension SerfParticipant {
             }
         }
         if ignoringOldEvents { leastEventTime = max(leastEventTime, state.eventTime) }
-        for events in state.events {
-            guard let events else { continue }
-            for content in events.contents {
-                let event = UserEvent(
-                    time: events.time,
-                    name: content.name,
-                    payload: content.payload
-                )
-                absorb { (serf) throws(DropReason) in try serf.handle(event) }
-            }
-        }
+        handle(eventsOf: state, at: now)
     }
 
     /// Takes over that a member has left.
@@ -97,7 +87,7 @@ extension SerfParticipant {
     }
 
     /// Handles a part of a state; what is known already is most of it, and is not counted.
-    private mutating func absorb(_ body: (inout Self) throws(DropReason) -> Void) {
+    mutating func absorb(_ body: (inout Self) throws(DropReason) -> Void) {
         do throws(DropReason) {
             try body(&self)
         } catch .repeated, .tooOld {

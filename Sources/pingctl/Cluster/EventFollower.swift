@@ -232,6 +232,9 @@ struct StreamEvent: Equatable {
 extension GapBody {
     /// Which events are missing, and why.
     var sentence: String {
+        if undelivered == true {
+            return "user events\(from.map { " of \($0)" } ?? "") may not have reached the node"
+        }
         let loss =
             switch (first, last) {
             case (let first?, let last?) where first != last: "events \(first) to \(last) are lost"

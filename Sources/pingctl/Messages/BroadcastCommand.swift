@@ -9,12 +9,12 @@ import Terminal
 struct BroadcastCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "broadcast",
-        abstract: "Gossips a message to random members, without confirmation.",
+        abstract: "Sends a small message to the other members, and waits for none.",
         discussion: """
-            The message travels in the packets of gossip, so it must fit into one (about 1,390 \
-            bytes). No member relays or confirms it; MEMBERS counts those that may get it. In a \
-            cluster of more than four, expect some to miss it. To reach all members, use pingctl \
-            send or pingctl event.
+            The message must fit into one packet (about 1,390 bytes). Each pingd node that is \
+            alive gets it once. Of other members, gossip reaches a few; in a cluster of more than \
+            four, expect some to miss it. MEMBERS counts all that may get it. To learn who has, \
+            use pingctl send.
 
             EXAMPLES
               pingctl broadcast --text 'cache 17 is stale'

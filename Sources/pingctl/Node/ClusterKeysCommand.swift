@@ -27,8 +27,8 @@ struct RotateKeysCommand: NodeCommand {
             If a member fails, pingctl stops, names it, and exits with 2. All members can still \
             read each other's gossip, so you can run the command again later.
 
-            Dead members do not get the new key. Before you start them again, copy the keyring of \
-            another member to them.
+            Members that are dead or have left do not get the new key; pingctl names them. Before \
+            you start them again, copy the keyring of another member to them.
 
             EXAMPLES
               pingctl keys rotate
@@ -50,49 +50,83 @@ struct RotateKeysCommand: NodeCommand {
             )
             return .no
         }
-        let key = Upload.json(KeyFile.installation(ofKey: KeyFile.generated(bytes: 32)))
-        var steps = KeyRotation(session)
-        let installed = try node.changeAllKeys(uploading: key)
-        guard steps.take(installed, "installed"), let id = installed.body.id else { return .partly }
-        let used = try node.changeAllKeys(uploading: KeyFile.use(of: id))
-        guard steps.take(used, "used") else { return .partly }
-        let former = Set(before.body.members.flatMap { $0.keys ?? [] }.map(\.id))
-        for old in former.sorted() {
-            guard steps.take(try node.changeAllKeys(removing: old), "removed") else {
-                return .partly
-            }
-        }
-        session.warn(of: used.body)
-        return .done
+        var rotation = KeyRotation(of: before.body, at: node, session)
+        return try rotation.run() ? .done : .partly
     }
 }
 
-/// Shows the steps of a rotation, as they are done.
+/// Replaces the keys of the members that were alive at its beginning, and shows each step.
 private struct KeyRotation {
+    /// From so many keys in a ring on, the unused ones are removed first; a ring has room for 16.
+    private static let crowdedRing = 5
+
+    /// The members and their keys before the first step.
+    private let before: ClusterKeysBody
+    private let node: GatewayClient
     private let session: CommandContext
     private var table: Table
     private var isBegun = false
 
-    init(_ session: CommandContext) {
+    init(of before: ClusterKeysBody, at node: GatewayClient, _ session: CommandContext) {
+        self.before = before
+        self.node = node
         self.session = session
         table = Table(header: ["STEP", "KEY", "MEMBERS"], for: session.console)
         table.reserve([9, 16])
     }
 
+    /// Returns false if it has stopped because of a member.
+    mutating func run() throws(PingctlError) -> Bool {
+        let rings = before.members.compactMap(\.keys)
+        let former = Set(rings.joined().map(\.id))
+        // Rotations that were interrupted have left these.
+        let unused =
+            rings.contains { $0.count >= Self.crowdedRing }
+            ? former.subtracting(rings.joined().filter(\.primary).map(\.id)) : []
+        guard try remove(unused) else { return false }
+        let key = Upload.json(KeyFile.installation(ofKey: KeyFile.generated(bytes: 32)))
+        let installed = try node.changeAllKeys(uploading: key)
+        guard let id = installed.body.id else { return false }
+        guard take(installed, "installed") else {
+            // No member encrypts with the new key yet. If it stays, a later rotation removes it.
+            _ = try? node.changeAllKeys(removing: id, isForced: true)
+            return false
+        }
+        let used = try node.changeAllKeys(uploading: KeyFile.use(of: id))
+        guard take(used, "used"), try remove(former.subtracting(unused)) else { return false }
+        session.warn(of: used.body)
+        return true
+    }
+
+    private mutating func remove(_ ids: Set<String>) throws(PingctlError) -> Bool {
+        for id in ids.sorted() {
+            guard take(try node.changeAllKeys(removing: id), "removed") else { return false }
+        }
+        return true
+    }
+
     /// Shows one step; returns false if a member has not done it.
-    mutating func take(_ answer: GatewayClient.Answer<ClusterKeysBody>, _ step: String) -> Bool {
+    private mutating func take(
+        _ answer: GatewayClient.Answer<ClusterKeysBody>,
+        _ step: String
+    ) -> Bool {
         let (body, session) = (answer.body, session)
+        // A node that has restarted meanwhile may know none of them, and call the step complete.
+        let missing = Set(before.members.map(\.name)).subtracting(body.members.map(\.name))
         session.show(answer.bytes) {
             let done = body.members.count { $0.status == ClusterKeysBody.Status.done }
             let row: [Table.Cell] = [
-                "\(step)", "\(body.id ?? "")", "\(done) of \(body.members.count)",
+                "\(step)", "\(body.id ?? "")", "\(done) of \(body.members.count + missing.count)",
             ]
             return isBegun ? table.continued([row]) : table.rendered([row])
         }
         isBegun = true
-        guard !body.complete else { return true }
+        guard !body.complete || !missing.isEmpty else { return true }
         for member in body.members where member.status != ClusterKeysBody.Status.done {
             session.console.complain("\(member.name): \(member.reason ?? member.status)")
+        }
+        for name in missing.sorted() {
+            session.console.complain("\(name): The node does not see it alive any more.")
         }
         session.console.complain(
             "stopped here; the members can still read what the others send. Correct this, and run "
@@ -120,9 +154,9 @@ extension GatewayClient {
     /// Removes a key from all members.
     func changeAllKeys(
         removing id: String,
-        _ scope: KeyScopeOptions? = nil
+        isForced: Bool = false
     ) throws(PingctlError) -> Answer<ClusterKeysBody> {
-        try askAll(method: "DELETE", id: id, isForced: scope?.force ?? false)
+        try askAll(method: "DELETE", id: id, isForced: isForced)
     }
 
     private func askAll(
@@ -201,10 +235,21 @@ extension CommandContext {
                     + "their keys (pingd --keyring): \(unsaved.joined(separator: ", "))"
             )
         }
-        if !body.dead.isEmpty {
+        let untold = body.members.filter { member in
+            member.saved == nil && member.status == ClusterKeysBody.Status.done
+        }
+        if !untold.isEmpty {
             console.complain(
-                "these dead members still have their old keys; copy the keyring of another member "
-                    + "to them before they start again: \(body.dead.joined(separator: ", "))"
+                "these members do not say whether they keep the change when they restart; a Serf "
+                    + "agent keeps it only with -keyring-file: "
+                    + untold.map(\.name).joined(separator: ", ")
+            )
+        }
+        for (names, words) in [(body.dead, "dead"), (body.left ?? [], "stopped")]
+        where !names.isEmpty {
+            console.complain(
+                "these \(words) members still have their old keys; copy the keyring of another "
+                    + "member to them before they start again: \(names.joined(separator: ", "))"
             )
         }
     }

@@ -163,7 +163,7 @@ struct RemoveKeyCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard !scope.all else {
-            return try session.showChanged(node.changeAllKeys(removing: id, scope))
+            return try session.showChanged(node.changeAllKeys(removing: id, isForced: scope.force))
         }
         let target = "/keys" + QueryText(["id": id]).text
         return session.showChanged(try node.ask(target, method: "DELETE", for: KeysBody.self))

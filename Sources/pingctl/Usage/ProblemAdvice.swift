@@ -27,6 +27,7 @@ enum ProblemAdvice {
         "method-not-allowed": "update pingd",
         "misdirected-request": "write an IP address in --url, or start pingd with --http-host",
         "no-lane": "to send it a message, use pingctl send",
+        "members-not-known": "try again, or see why with pingctl status",
         "no-live-member": "ask another node with --url",
         "no-round-trip": "try again in a minute",
         "no-upstream": "start pingd there with --upstream",

@@ -214,6 +214,7 @@ extension Configuration {
             case nil: .api
             }
         settings.tokens = httpTokens?.tokens ?? []
+        settings.search = joinOnce ? .joinOnce : discover == nil ? .joinList : .discovery
         settings.announces = true
         settings.hasLanes = node.lanes
         return settings

@@ -84,6 +84,7 @@ struct Daemon: Sendable {
         parts.history = try await remember(journal, &nodeSettings)
         nodeSettings.acknowledgesMessages = feed.acknowledgesMessages
         nodeSettings.acceptedBefore = { feed.accepted(of: $0) }
+        nodeSettings.nextSerfEventTime = feed.nextSerfEventTime
         let proxy = try makeProxy()
         parts.proxy = proxy
         proxy.serve(in: &nodeSettings)
@@ -265,7 +266,8 @@ struct Daemon: Sendable {
         let end = ContinuousClock.now + Self.requestGrace
         supervisor.stopping("leaving the cluster")
         gateway.announceEnd()
-        await node.finishCalls(within: Self.requestGrace)
+        await gateway.finishEvents()
+        await node.finishCalls(within: max(.zero, end - .now))
         await gateway.handOver()
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: max(Self.lastRequestGrace, end - .now))

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Journal
+import Serf
+import Synchronization
+
+/// Decides which user events of other members are new, and when readers must hear of a gap.
+///
+/// With a journal, it stores how far it has come before readers get an event. So no event is shown
+/// again after a restart. One that a crash hides in between falls into the gap `restarted`.
+final class EventReceiver: Sendable {
+    /// What readers are to be shown.
+    enum Arrival: Equatable, Sendable {
+        case event(UserEvent)
+        /// Events of this sender may never come.
+        case gap
+    }
+
+    typealias Show = @Sendable ([Arrival]) -> Void
+
+    /// Senders whose position is kept; above it all are forgotten.
+    private static let senderLimit = 16_384
+
+    /// What the journal had at the start.
+    let marks: EventMarks
+    let journal: JournalStore?
+    private let positions: Mutex<[String: EventMarks.Position]>
+
+    init(_ marks: EventMarks = EventMarks(), in journal: JournalStore? = nil) {
+        self.marks = marks
+        self.journal = journal
+        positions = Mutex(marks.positions)
+    }
+
+    /// Takes a batch of a member's `EventOutbox`, and calls `show` once.
+    func receive(_ batch: OutboxBatch, from sender: String, _ show: @escaping Show) {
+        // The lock keeps the order if a member sends again while its first call is being handled.
+        positions.withLock { positions in
+            let isFull = positions.count >= Self.senderLimit && positions[sender] == nil
+            if isFull { positions = [:] }
+            let (position, arrivals) = Self.read(batch, after: positions[sender])
+            positions[sender] = position
+            after(.markEvents(of: sender, at: position, isOnly: isFull)) { show(arrivals) }
+        }
+    }
+
+    /// Takes what a Serf cluster brings, on the node's thread; calls `show` if it concerns readers.
+    func receive(_ output: SerfOutput, _ show: @escaping Show) {
+        switch output {
+        case .event(let event):
+            after(.markSerfEvents(before: event.time + 1)) { show([.event(event)]) }
+        case .eventsBegin(let time): after(.markSerfEvents(before: time)) {}
+        // Stores nothing, and keeps the gap behind the events before it.
+        case .eventsMissed: after(.markSerfEvents(before: 0)) { show([.gap]) }
+        default: break
+        }
+    }
+
+    /// Runs `work` when a mark is stored, or cannot be: a full disk stops no event.
+    private func after(_ mark: JournalOperation<Void>, _ work: @escaping @Sendable () -> Void) {
+        guard let journal else { return work() }
+        journal.perform(mark) { _ in work() }
+    }
+
+    /// Returns what is new in a batch, and the sender's position after it.
+    static func read(
+        _ batch: OutboxBatch,
+        after former: EventMarks.Position?
+    ) -> (EventMarks.Position, [Arrival]) {
+        // The highest number that has come; `nil` for a member's first batch.
+        var highest = former.map { $0.outbox == batch.identity ? $0.highest : 0 }
+        var arrivals: [Arrival] = []
+        var hasGap = former.map { $0.outbox != batch.identity && $0.highest != ended } ?? false
+        for entry in batch.entries where entry.number > highest ?? 0 {
+            if let highest, entry.number > highest + 1 { hasGap = true }
+            highest = entry.number
+            switch EventEntry(entry.payload) {
+            case .event(let event)?:
+                arrivals += hasGap ? [.gap, .event(event)] : [.event(event)]
+                hasGap = false
+            case .restarted(let outbox)?:
+                if former != EventMarks.Position(outbox: outbox, highest: ended) { hasGap = true }
+            case .dropped?: hasGap = true
+            case .ended?: highest = ended
+            case nil: break
+            }
+        }
+        if hasGap { arrivals.append(.gap) }
+        return (EventMarks.Position(outbox: batch.identity, highest: highest ?? 0), arrivals)
+    }
+
+    /// The highest number of an outbox whose last entry has come.
+    private static let ended = UInt64.max
+}

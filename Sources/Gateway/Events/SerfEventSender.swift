@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPServer
+import Serf
+import Synchronization
+
+/// Sends this node's user events in a Serf cluster, no faster than gossip carries them.
+final class SerfEventSender: Sendable {
+    /// The longest wait for gossip to catch up.
+    static let longestWait = Duration.seconds(8)
+    /// Requests that may wait at once; each asks the node's thread again and again.
+    private static let waitingLimit = 64
+    private static let pause = Duration.milliseconds(50)
+
+    private let access: NodeAccess
+    private let waiting = Atomic(0)
+    private let hasSent = Atomic(false)
+    private let hasEnded = Atomic(false)
+
+    init(_ access: NodeAccess) { self.access = access }
+
+    /// Queues an event for gossip, and returns its Lamport time.
+    func send(_ event: UserEvent) async throws(Problem) -> UInt64 {
+        if let time = try await queue(event) { return time }
+        defer { waiting.subtract(1, ordering: .relaxed) }
+        let mayWait = waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit
+        let end = ContinuousClock.now + Self.longestWait
+        while mayWait, (try? await Task.sleep(for: Self.pause)) != nil, .now < end {
+            if let time = try await queue(event) { return time }
+        }
+        throw .serf(.gossipBusy, payloadBytes: event.payload.count)
+    }
+
+    /// `nil` while gossip is busy.
+    private func queue(_ event: UserEvent) async throws(Problem) -> UInt64? {
+        hasSent.store(true, ordering: .sequentiallyConsistent)
+        guard !hasEnded.load(ordering: .sequentiallyConsistent) else {
+            throw .server(.shuttingDown)
+        }
+        let result = await access.askSerf { serf, _ throws(SerfRefusal) -> (UInt64, [SerfOutput]) in
+            let (time, name) = (serf.eventClock.time, event.name)
+            return (
+                time, try serf.send(event: name, payload: event.payload, coalesces: event.coalesces)
+            )
+        }
+        switch result {
+        case nil: throw .nodeStopped
+        case .success(let time)?: return time
+        case .failure(.gossipBusy)?: return nil
+        case .failure(let refusal)?: throw .serf(refusal, payloadBytes: event.payload.count)
+        }
+    }
+
+    /// Refuses further events.
+    func end() { hasEnded.store(true, ordering: .sequentiallyConsistent) }
+
+    /// Whether events of this node may still wait to be gossiped.
+    var isSending: Bool {
+        get async {
+            guard hasSent.load(ordering: .sequentiallyConsistent) else { return false }
+            return await access.askSerf { serf, _ in (serf.queuedBroadcasts > 0, []) }
+                == .success(true)
+        }
+    }
+}

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Memberlist
+import Reactor
+import Synchronization
+
+/// The one list of members that the gateway knows, which `GET /members` shows.
+///
+/// The node's own table forgets members half a minute after they died or left, and is almost empty
+/// before the node has joined. So it is private to this type. Code that promises something about
+/// all members calls `complete()`, which refuses while they are not known.
+final class Roster: Sendable {
+    /// The node's table; reading it never waits.
+    struct Table: Sendable {
+        var snapshot: @Sendable () -> MemberSnapshot
+        /// The version of that snapshot.
+        var version: @Sendable () -> UInt64
+        var readiness: @Sendable () -> Node.Readiness
+        /// Runs work in order with the node's events.
+        var perform: @Sendable (@escaping @Sendable () -> Void) -> Void = { $0() }
+    }
+
+    /// How long members that are expected may stay unheard of, before the list is complete.
+    struct Timeouts: Sendable {
+        /// Once the node has joined, or has found that no other node of its join list runs.
+        var afterJoin = Duration.seconds(3)
+        /// For a node without a join list, which has only the addresses from before its restart.
+        var alone = Duration.seconds(10)
+    }
+
+    private struct Hooks: Sendable {
+        var whenDead: @Sendable (Member) -> Void
+        var whenComplete: @Sendable () -> Void
+    }
+
+    private let table: Table
+    private let history: MemberHistory
+    private let search: ClusterSearch
+    private let timeouts: Timeouts
+    /// Set for good: a node that loses its members later lists them as dead.
+    private let hasCompleted = Atomic(false)
+    private let hooks = Mutex<Hooks?>(nil)
+    private let timeout = Alarm()
+    private let merged = Mutex<RosterSnapshot?>(nil)
+
+    init(
+        _ table: Table,
+        history: MemberHistory,
+        search: ClusterSearch = .joinList,
+        timeouts: Timeouts = Timeouts()
+    ) {
+        self.table = table
+        self.history = history
+        self.search = search
+        self.timeouts = timeouts
+    }
+
+    // MARK: Reading
+
+    /// All members, in any state; throws while the node has not found its cluster.
+    func complete() throws(Problem) -> MemberSnapshot {
+        let roster = soFar
+        guard roster.isComplete else { throw .membersNotKnown }
+        return roster.snapshot
+    }
+
+    /// The members that are known by now, for readers that say whether the list is complete.
+    var soFar: RosterSnapshot {
+        // Read first: a complete list is never made of an earlier table.
+        let isComplete = isComplete
+        let (snapshot, changes) = (table.snapshot(), history.changeCount)
+        let version = Self.version(snapshot.version, changes, isComplete)
+        guard history.hasFormerMembers else {
+            return RosterSnapshot(snapshot, version: version, isComplete: isComplete)
+        }
+        return merged.withLock { merged in
+            if let merged, merged.snapshot.version == version { return merged }
+            let former = history.formerMembers
+            let roster = RosterSnapshot(snapshot, former, version: version, isComplete: isComplete)
+            merged = roster
+            return roster
+        }
+    }
+
+    /// The version of `soFar`, which costs less.
+    var version: UInt64 {
+        let isComplete = isComplete
+        return Self.version(table.version(), history.changeCount, isComplete)
+    }
+
+    /// Grows with each of its parts.
+    private static func version(_ table: UInt64, _ changes: UInt64, _ isComplete: Bool) -> UInt64 {
+        table &+ changes &- (isComplete ? 0 : 1)
+    }
+
+    /// Finds a member in any state; throws if there is none of that name, or none is known yet.
+    func member(named name: String) throws(Problem) -> Member {
+        if let member = table.snapshot().member(named: name), member.isPresent { return member }
+        return try soFar.member(named: name)
+    }
+
+    /// Whether a member of that name is known to be alive or suspect.
+    func isPresent(_ name: String) -> Bool {
+        table.snapshot().member(named: name)?.isPresent ?? false
+    }
+
+    var localName: String { table.snapshot().localName }
+
+    /// This node as the other members see it.
+    var localMember: Member? {
+        let snapshot = table.snapshot()
+        return snapshot.member(named: snapshot.localName)
+    }
+
+    /// Why nothing was sent to these names, which the node's table lacks.
+    func problem(withMissing names: [String]) -> Problem {
+        let roster = soFar
+        guard roster.isComplete else { return .membersNotKnown }
+        let unknown = names.filter { roster.snapshot.member(named: $0) == nil }
+        return unknown.isEmpty ? .membersNotAlive(names) : .unknownMembers(unknown)
+    }
+
+    // MARK: Finding the cluster
+
+    /// Whether the node has found its cluster, and knows the fate of the members that it remembers.
+    var isComplete: Bool {
+        if hasCompleted.load(ordering: .acquiring) { return true }
+        let readiness = table.readiness()
+        guard mayComplete(readiness), readiness.hasJoined || search != .discovery else {
+            return false
+        }
+        let snapshot = table.snapshot()
+        guard history.remembered.allSatisfy({ snapshot.member(named: $0) != nil }) else {
+            return false
+        }
+        hasCompleted.store(true, ordering: .releasing)
+        return true
+    }
+
+    /// Whether the node has joined, or has no address that it must reach.
+    private func mayComplete(_ readiness: Node.Readiness) -> Bool {
+        readiness.hasJoined || readiness.isFirst || !readiness.wantsToJoin && search != .joinOnce
+    }
+
+    /// Begins to wait for the expected members; both hooks run on the node's thread.
+    ///
+    /// - `whenDead`: gets each member from before a restart that has not been heard of in time.
+    /// - `whenComplete`: runs if the list has become complete because that time is over.
+    func start(
+        whenDead: @escaping @Sendable (Member) -> Void,
+        whenComplete: @escaping @Sendable () -> Void
+    ) {
+        hooks.withLock { $0 = Hooks(whenDead: whenDead, whenComplete: whenComplete) }
+        nodeHasPublished()
+    }
+
+    /// Sets the time limit for the expected members, once the node has come far enough.
+    func nodeHasPublished() {
+        guard !isComplete, case let readiness = table.readiness(), mayComplete(readiness) else {
+            return
+        }
+        let isAlone = !readiness.hasJoined && !readiness.isFirst && !history.remembered.isEmpty
+        let end = MonotonicClock.now + (isAlone ? timeouts.alone : timeouts.afterJoin)
+        timeout.set(to: end) { [weak self] in
+            self?.table.perform { [weak self] in self?.endSearch() }
+        }
+    }
+
+    private func endSearch() {
+        guard !isComplete, let hooks = hooks.withLock({ $0 }) else { return }
+        history.declareUnheardMembersDead().forEach(hooks.whenDead)
+        hasCompleted.store(true, ordering: .releasing)
+        hooks.whenComplete()
+    }
+}
+
+extension RosterSnapshot {
+    /// Finds a member in any state; throws if there is none of that name, or none is known yet.
+    func member(named name: String) throws(Problem) -> Member {
+        if let member = snapshot.member(named: name) { return member }
+        throw isComplete ? .noSuchMember(name, in: snapshot) : .membersNotKnown
+    }
+}
+
+/// How the program finds the cluster of its node.
+package enum ClusterSearch: Sendable {
+    /// The node joins by itself, if it has a join list.
+    case joinList
+    /// The program joins once after the start, and ends if that fails.
+    case joinOnce
+    /// The program also asks the local network.
+    case discovery
+}
