@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The campaign of scripts/soak --kills: faults with real processes, and a check of each promise.
+
+Runs as root of a network namespace of its own. Four clusters run at once, with and without --serf
+and --data-dir. Exits with 1 if a promise of docs/guarantees.md was broken.
+"""
+
+import argparse
+import multiprocessing
+import os
+import random
+import shutil
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from cluster import NO_ANSWER, Cluster, Variant, until
+from faults import Episode, Faults
+from promises import (
+    Broadcasts, Calls, ConfirmedMessages, DurableMessages, Events, Keys, MemberLists, Promise)
+from readers import Handler, StreamReader
+
+VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
+# A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
+HEALING_SECONDS = 150
+SHOWN_VIOLATIONS = 3
+
+
+class Campaign:
+    """One cluster, its readers and its promises."""
+
+    def __init__(self, cluster: Cluster, seed: int) -> None:
+        self.cluster = cluster
+        self.faults = Faults(cluster, f"{seed} {cluster.variant}")
+        readers = {node.name: StreamReader(node) for node in cluster.nodes}
+        self.handler = Handler(cluster, cluster.nodes[0])
+        self.lists, self.keys = MemberLists(cluster, readers), Keys(cluster, readers)
+        self.events = Events(cluster, readers, self.handler)
+        self.promises: list[Promise] = [
+            kind(cluster, readers)
+            for kind in (ConfirmedMessages, DurableMessages, Broadcasts, Calls)
+        ] + [self.events, self.lists, self.keys]
+        self.episodes = self.failures = 0
+
+    def say(self, text: str) -> None:
+        print(f"{self.cluster.variant}: {text}", flush=True)
+
+    def run_episode(self, cause_faults: Callable[[Episode], None]) -> bool:
+        """Returns false if the cluster has not healed, so that no further episode can tell more."""
+        episode = Episode()
+        for promise in self.promises:
+            promise.begin(episode)
+        cause_faults(episode)
+        has_healed = until(HEALING_SECONDS, self.cluster.is_whole)
+        # A sender without a data directory reveals its restart with its next event.
+        healed = time.monotonic()
+        until(30, lambda: not has_healed or self.cluster.names <= {
+            order.sender for order in self.events.accepted if order.at > healed})
+        for promise in self.promises:
+            promise.is_active.clear()
+        for promise in self.promises:
+            promise.wait_for_requests()
+        # After a first failure the campaign has failed anyway, and need not wait so long.
+        until(20 if self.failures else HEALING_SECONDS, lambda: not self.violations())
+        violations = self.violations() if has_healed else {"cluster": ["it has not healed"]}
+        self.episodes += 1
+        self.failures += bool(violations)
+        for name, found in violations.items():
+            self.say(f"BROKEN in episode {self.episodes} ({', '.join(episode.words)}): {name}, "
+                     f"{len(found)} times: {'; '.join(found[:SHOWN_VIOLATIONS])}")
+        return has_healed
+
+    def violations(self) -> dict[str, list[str]]:
+        try:
+            found = {promise.name: list(promise.violations()) for promise in self.promises}
+        except NO_ANSWER as error:
+            return {"cluster": [f"a node does not answer: {error}"]}
+        return {name: texts for name, texts in found.items() if texts}
+
+    def run(self, seconds: float) -> bool:
+        end = time.monotonic() + seconds
+        # Without faults, so that each reader has begun, and has heard of each sender.
+        goes_on = self.run_episode(lambda episode: episode.words.append("no fault"))
+        while goes_on:
+            goes_on = self.run_episode(lambda episode: self.faults.run(episode, self.keys.rotate))
+            goes_on = goes_on and time.monotonic() < end
+        counts = ", ".join(f"{promise.count} {promise.name}" for promise in self.promises)
+        self.say(f"{self.episodes} episodes, {self.failures} with a broken promise; {counts}")
+        return self.failures == 0
+
+    def close(self) -> None:
+        for process in (self.handler.process, self.lists.process):
+            process.kill()
+
+
+def run_variant(number: int, options: argparse.Namespace) -> None:
+    folder = Path(tempfile.mkdtemp(prefix=f"pingd-{VARIANTS[number]}-"))
+    cluster = Cluster(number, VARIANTS[number], options.programs, folder)
+    campaign, has_held = None, False
+    try:
+        if not until(HEALING_SECONDS, cluster.is_whole):
+            sys.exit(f"{cluster.variant}: the nodes do not find each other; see {folder}")
+        campaign = Campaign(cluster, options.seed)
+        has_held = campaign.run(options.minutes * 60)
+    finally:
+        if campaign:
+            campaign.close()
+        cluster.close()
+    if not has_held:
+        sys.exit(f"{cluster.variant}: the logs of the nodes are in {folder}")
+    shutil.rmtree(folder)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--programs", type=Path, required=True)
+    parser.add_argument("--minutes", type=float, required=True)
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    options = parser.parse_args()
+    print("seed", options.seed, flush=True)
+    os.umask(0o077)
+    runs = [multiprocessing.Process(target=run_variant, args=(number, options))
+            for number in range(len(VARIANTS))]
+    for run in runs:
+        run.start()
+    for run in runs:
+        run.join()
+    return 1 if any(run.exitcode for run in runs) else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
