@@ -34,6 +34,19 @@ import Testing
         #expect((answer.status, answer.body) == (200, "QUIET"))
     }
 
+    @Test func `reserved methods reach neither from clients nor to applications`() async throws {
+        let one = try await Station.start("node1")
+        for name in ["proxy", "deliver", "event", "query", "later", "%CC%81", "%70roxy"] {
+            let answer = try one.served.ask("POST /rpc/node1/pingd.\(name)", body: [])
+            #expect(try answer.decoded(ProblemBody.self).code == "not-permitted", "\(name)")
+        }
+        #expect(try one.served.ask("POST /rpc/node1/pingd.view", body: []).status == 200)
+        #expect(try one.served.ask("GET /rpc/next").status == 204)
+        await #expect(throws: CallError.unknownMethod) {
+            try await one.node.call("pingd.later", of: "node1", body: [], timeout: .seconds(60))
+        }
+    }
+
     @Test func `what the node answers itself needs no application`() async throws {
         let two = try await Station.start("node2")
         let one = try await Station.start("node1", join: [two.node.boundAddress])

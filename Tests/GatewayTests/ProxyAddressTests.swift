@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import HTTP1
-import HTTPServer
+import Reactor
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import HTTP1
+@testable import HTTPServer
 
 /// What an application behind the proxy says of addresses, and what it is told.
 @Suite(.scoped) struct ProxyAddressTests {
@@ -97,6 +98,83 @@ import Testing
         )
     }
 
+    @Test func `the bytes of a cookie stay, and no letter hides its domain`() {
+        for value in [[0x4D, 0xFC], Array("b\u{600}".utf8), Array("e\u{301}".utf8)] as [[UInt8]] {
+            var fields = HeaderFields()
+            let said = Array("a=".utf8) + value + Array("; Domain=example.com".utf8)
+            fields.append(nameBytes: "Set-Cookie".utf8, valueBytes: said)
+            Self.address.translate(&fields, of: "/")
+            let heard = Array("a=".utf8) + value + Array("; Path=/proxy/n%201/".utf8)
+            #expect(fields.first("set-cookie") == heard)
+        }
+    }
+
+    @Test func `a link cannot add attributes to a cookie`() {
+        for target in ["/app/x;Path=/;/page", "/app/;Domain=example/page"] {
+            #expect(Self.address.cookie("a=1", of: target) == "a=1; Path=/proxy/n%201/app")
+        }
+    }
+
+    @Test func `a service worker gets no scope outside its application`() {
+        let cases = [
+            ("/", "/"), ("/app/", "/app/"), ("../", "/js/"), ("x", "/js/lib/x"), ("", "/js/lib/"),
+            ("../../../../", "/"), ("/../", "/"), ("/%2e%2E/", "/"), ("..\\..\\..\\", "/"),
+            (".\t./.\t./.\t./", "/"), ("/proxy/n%201", "/"), ("/proxy/n%201/app/", "/app/"),
+            ("/proxy/n%201/../", "/"), ("https://other.example/", "/"), ("//web.example", "/"),
+            ("https://web.example:8443/app/?x=/../..", "/app/"),
+        ]
+        for (said, scope) in cases {
+            let heard = Self.address.workerScope(said, of: "/js/lib/worker.js")
+            #expect(heard == "/proxy/n%201" + scope, "\(said)")
+        }
+    }
+
+    // MARK: What clients say of proxies
+
+    /// The fields that the application gets from a client at this address.
+    private func relayed(_ fields: [String], from client: String) throws -> HeaderFields {
+        let text = (["GET /proxy/n/ HTTP/1.1", "Host: node"] + fields + ["", ""])
+            .joined(separator: "\r\n")
+        let now = MonotonicClock.now
+        var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: now)
+        let effect = Array(text.utf8).withUnsafeBytes { connection.receive($0, at: now) }
+        guard case .answer(let head, _) = effect else { throw TestFailure("\(effect)") }
+        let address = try #require(SocketAddress(literal: client, port: 1))
+        let request = Request(
+            RoutedRequest(head, router: Router()),
+            body: [],
+            id: "1",
+            from: address
+        )
+        return try ProxyHead(name: "node1")
+            .request(request, at: ApplicationTarget(request), hidesToken: false).fields
+    }
+
+    @Test func `a client at a public address cannot speak for a proxy`() throws {
+        let names = ["X-Forwarded-Host", "X_Forwarded_Host", "X-Forwarded-Ssl", "X-Real-IP"]
+        let forged = names.map { "\($0): forged" } + ["Forwarded: host=forged"]
+        let fields = try relayed(forged, from: "192.0.2.7")
+        #expect(!fields.contains { $0.value.contains("forged") })
+        #expect(fields.values(of: "Forwarded") == [#"for=192.0.2.7;host="node";proto=http"#])
+    }
+
+    @Test func `behind a proxy both kinds of fields name the same host`() throws {
+        let fields = try relayed(["X-Forwarded-Host: web", "Forwarded: for=a"], from: "10.0.0.1")
+        #expect(fields["X-Forwarded-Host"] == "web")
+        #expect(
+            fields.values(of: "Forwarded") == ["for=a", #"for=10.0.0.1;host="web";proto=http"#]
+        )
+    }
+
+    @Test func `no letter hides a separator of a header`() {
+        #expect(throws: Problem.proxyLoop) {
+            try relayed(["Via: 1.1 a\u{600}, 1.1 node1"], from: "10.0.0.1")
+        }
+        #expect(DashboardPage.acceptsHTML(["Accept": "a/\u{600},text/html"]))
+        #expect(EntityTag.isFresh(["If-None-Match": "\u{600}, W/\"1\""], tag: "\"1\""))
+        #expect("a\u{600},\u{301}b,".parts(separatedBy: ",") == ["a\u{600}", "\u{301}b", ""])
+    }
+
     // MARK: The node beside the application
 
     private static let own = ApplicationAddress("127.0.0.1:3000", behind: address, keepsHost: false)
@@ -110,17 +188,26 @@ import Testing
         Self.own.translateRequest(&fields)
         #expect(
             fields == [
-                "Origin": "http://127.0.0.1:3000", "Referer": "http://127.0.0.1:3000/form?x=1",
-                "Destination": "http://127.0.0.1:3000/copy",
+                "Origin": "https://127.0.0.1:3000", "Referer": "https://127.0.0.1:3000/form?x=1",
+                "Destination": "https://127.0.0.1:3000/copy",
             ]
         )
         let others: HeaderFields = [
-            "Origin": "https://evil.example", "origin": "null",
+            "Origin": "https://evil.example", "origin": "null", "ORIGIN": "http://web.example:8443",
             "Referer": "https://web.example:8443/proxy/other/",
         ]
         var kept = others
         Self.own.translateRequest(&kept)
         #expect(kept == others)
+    }
+
+    @Test(arguments: ["http", "https"], [false, true])
+    func `an origin has TLS if the client or the application does`(scheme: String, isSecure: Bool) {
+        let outer = PublicAddress(scheme: scheme, authority: "web", prefix: "/proxy/n")
+        var fields: HeaderFields = ["Origin": "\(scheme)://web"]
+        ApplicationAddress("app", isSecure: isSecure, behind: outer, keepsHost: false)
+            .translateRequest(&fields)
+        #expect(fields["Origin"] == (isSecure || scheme == "https" ? "https://app" : "http://app"))
     }
 
     @Test func `an application that keeps the host sees the public address`() {

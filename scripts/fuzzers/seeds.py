@@ -215,7 +215,7 @@ def lane():
 
 
 def relay():
-    """Messages in the frames of docs/proxy.md."""
+    """Messages in the frames of docs/lane-protocol.md."""
 
     def frame(kind, contents=b""):
         return bytes([kind]) + len(contents).to_bytes(4, "big") + contents

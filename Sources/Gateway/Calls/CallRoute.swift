@@ -12,12 +12,6 @@ struct CallRoute: Sendable {
     /// How much longer than the call's timeout the node may take to answer.
     private static let grace: Duration = .seconds(2)
 
-    /// Methods of pingd's own that do what other routes do, with the permission for those.
-    private static let permissions: [String: Permission] = [
-        NodeReads.method: .read, ClusterView.method: .read, ForgetRoute.method: .operate,
-        ClusterKeys.method: .operate,
-    ]
-
     let access: NodeAccess
     let broker: CallBroker
     let admission: AccessControl
@@ -43,7 +37,7 @@ struct CallRoute: Sendable {
         guard request.body.count <= broker.bodyLimit else {
             throw .callTooLarge(limit: broker.bodyLimit)
         }
-        if let permission = Self.permissions[method],
+        if let permission = try ReservedMethod.permission(toCall: method),
             let refusal = admission.refusal(of: permission, to: request)
         {
             throw refusal

@@ -79,7 +79,7 @@ struct WorkerRoute: Sendable {
     private func names(_ query: Query) throws(Problem) -> Set<String>? {
         let field = work.parameter
         guard let text = try query.single(field) else { return nil }
-        let names = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let names = text.parts(separatedBy: ",")
         guard names.allSatisfy({ (1...255).contains($0.utf8.count) }) else {
             throw .invalidRequest(
                 field: field,

@@ -123,8 +123,8 @@ struct DashboardPage: Sendable {
     /// Whether `Accept` names `text/html`, as that of browsers does (RFC 9110 §12.5.1).
     static func acceptsHTML(_ fields: HeaderFields) -> Bool {
         fields.values(of: "Accept").contains { field in
-            field.split(separator: ",").contains { range in
-                let parts = range.split(separator: ";").map { part in
+            field.parts(separatedBy: ",").contains { range in
+                let parts = range.parts(separatedBy: ";").map { part in
                     String(part.filter { $0 != " " && $0 != "\t" }).lowercased()
                 }
                 let isRefused = parts.dropFirst().contains { part in

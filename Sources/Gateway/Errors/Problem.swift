@@ -174,6 +174,13 @@ extension Problem {
         )
     }
 
+    /// No client may call the method, whatever its permissions.
+    static let reservedMethod = Problem(
+        .forbidden,
+        "not-permitted",
+        "Methods that begin with \"pingd.\" are reserved for nodes; use another name."
+    )
+
     /// The token lacks the permission, or `--http-allow` does.
     static func notPermitted(_ permission: Permission, isTokenAtFault: Bool) -> Problem {
         let detail =

@@ -68,8 +68,8 @@ struct EventsQuery: Equatable, Sendable {
         let lists = query.all("types")
         guard !lists.isEmpty else { return }
         types = []
-        for name in lists.flatMap({ $0.split(separator: ",", omittingEmptySubsequences: false) }) {
-            guard let type = EventType(rawValue: String(name)) else {
+        for name in lists.flatMap({ $0.parts(separatedBy: ",") }) {
+            guard let type = EventType(rawValue: name) else {
                 let known = EventType.allCases.map(\.rawValue).joined(separator: ", ")
                 throw .invalidRequest(
                     field: "types",

@@ -62,8 +62,8 @@ extension HistoryFilter {
         since = try query.since(now: now)
         after = try query.sequenceNumber("after")
         for list in query.all("types") {
-            for name in list.split(separator: ",", omittingEmptySubsequences: false) {
-                types.insert(try Self.type(String(name)))
+            for name in list.parts(separatedBy: ",") {
+                types.insert(try Self.type(name))
             }
         }
         guard let text = try query.single("limit") else { return }

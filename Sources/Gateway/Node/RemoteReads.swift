@@ -145,13 +145,10 @@ struct NodeReads: Sendable {
     }
 
     private static func isReadable(_ target: String) -> Bool {
-        let path = target.prefix { $0 != "?" }.split(
-            separator: "/",
-            omittingEmptySubsequences: false
-        )
+        let path = target.part(before: "?").parts(separatedBy: "/")
         guard path.first == "", path.count > 1 else { return false }
         return path.count == 2
-            ? NodesRoute.paths.contains(String(path[1])) : path.count == 3 && path[1] == "members"
+            ? NodesRoute.paths.contains(path[1]) : path.count == 3 && path[1] == "members"
     }
 }
 

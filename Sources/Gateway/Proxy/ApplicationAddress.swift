@@ -17,11 +17,18 @@ struct ApplicationAddress: Equatable, Sendable {
 
     /// - Parameters:
     ///   - authority: that of the upstream.
+    ///   - isSecure: whether the upstream speaks TLS.
     ///   - publicAddress: the address that the client sees.
     ///   - keepsHost: whether the application gets the host that the client has asked for.
-    init(_ authority: String, behind publicAddress: PublicAddress, keepsHost: Bool) {
+    init(
+        _ authority: String,
+        isSecure: Bool = false,
+        behind publicAddress: PublicAddress,
+        keepsHost: Bool
+    ) {
         let isKept = keepsHost && !publicAddress.authority.isEmpty
-        scheme = isKept ? publicAddress.scheme : "http"
+        // An application learns of TLS from its own connection, or from `X-Forwarded-Proto`.
+        scheme = isSecure && !isKept ? "https" : publicAddress.scheme
         self.authority = isKept ? publicAddress.authority : authority
         self.publicAddress = publicAddress
     }
@@ -35,6 +42,8 @@ struct ApplicationAddress: Equatable, Sendable {
             guard let url = WebAddress(value), url.isAt(publicAddress.authority) else {
                 return value
             }
+            // A page that came without TLS must not pass for one that came with it.
+            if url.isSecure == false, publicAddress.scheme == "https" { return value }
             let own = "\(scheme)://\(authority)"
             guard field > 0 else { return own }
             return publicAddress.inner(url.path).map { own + $0 } ?? value

@@ -69,6 +69,19 @@ struct ForwardedAddress {
         return (earlier + (client.map { [$0] } ?? [])).joined(separator: ", ")
     }
 
+    /// Removes all that a client which is not believed says of proxies before this node.
+    func removeUnbelieved(from fields: inout HeaderFields) {
+        if !isBelieved { fields.removeAll(whereName: Self.isOfProxies) }
+    }
+
+    /// Whether applications take the field with this name, in lower case, for a proxy's word.
+    ///
+    /// CGI and its successors do not tell an underscore from a hyphen (RFC 3875 §4.1.18).
+    static func isOfProxies(_ name: String) -> Bool {
+        let name: String = name.parts(separatedBy: "_").joined(separator: "-")
+        return name == "forwarded" || name == "x-real-ip" || name.hasPrefix("x-forwarded-")
+    }
+
     /// The path under which the proxy shows this node; empty if that is the root.
     private var outerPrefix: String {
         guard var prefix = first("X-Forwarded-Prefix"), prefix.hasPrefix("/"),
@@ -81,8 +94,8 @@ struct ForwardedAddress {
     /// The first item of a list, which the proxy nearest to the client has written.
     private func first(_ name: String) -> String? {
         guard isBelieved, let value = request.fields[name] else { return nil }
-        let item = value.prefix { $0 != "," }
-        return item.isEmpty ? nil : String(item.filter { $0 != " " && $0 != "\t" })
+        let item = value.part(before: ",").withoutOuterSpace
+        return item.isEmpty ? nil : item
     }
 
     private static func isHost(_ text: String) -> Bool {

@@ -79,9 +79,9 @@ struct ProxyHead: Sendable {
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
     private func hasPassed(_ fields: HeaderFields) -> Bool {
         fields.values(of: "Via").contains { value in
-            value.split(separator: ",").contains { hop in
-                hop.split(whereSeparator: { $0 == " " || $0 == "\t" }).dropFirst().first
-                    .map(String.init) == token
+            value.parts(separatedBy: ",").contains { hop in
+                hop.utf8.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+                    .dropFirst().first?.elementsEqual(token.utf8) == true
             }
         }
     }
@@ -94,10 +94,12 @@ struct ProxyHead: Sendable {
     ) {
         let client = Self.clientAddress(request.client)
         let node = client.map { $0.utf8.contains(UInt8(ascii: ":")) ? "\"[\($0)]\"" : $0 }
-        // HostSyntax refuses quotation marks and backslashes: nothing needs an escape (RFC 7239).
-        let host = request.fields["Host"].map { ";host=\"\($0)\"" } ?? ""
+        // A host has neither quotation marks nor backslashes: nothing needs an escape (RFC 7239).
+        let host = address.authority.isEmpty ? "" : ";host=\"\(address.authority)\""
+        let earlier = ForwardedAddress(request)
+        earlier.removeUnbelieved(from: &fields)
         fields.append("Forwarded", "for=\(node ?? "unknown")\(host);proto=\(address.scheme)")
-        let clients = ForwardedAddress(request).clients(client)
+        let clients = earlier.clients(client)
         if !clients.isEmpty { fields.append("X-Forwarded-For", clients) }
         if !address.authority.isEmpty { fields.append("X-Forwarded-Host", address.authority) }
         fields.append("X-Forwarded-Proto", address.scheme)

@@ -122,7 +122,12 @@ package final class ProxyService: Sendable {
         fields.reserve(128)
         if caller != name { fields.append("Via", via) }
         let address = PublicAddress(forwardedIn: head.fields).map {
-            ApplicationAddress(authority, behind: $0, keepsHost: settings.keepsHost)
+            ApplicationAddress(
+                authority,
+                isSecure: settings.upstream?.isSecure == true,
+                behind: $0,
+                keepsHost: settings.keepsHost
+            )
         }
         address?.translateRequest(&fields)
         fields.append("Host", address?.authority ?? authority)

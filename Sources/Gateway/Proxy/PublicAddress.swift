@@ -39,12 +39,15 @@ struct PublicAddress: Equatable, Sendable {
 
     /// Leads what a response says of the application back through the proxy.
     ///
+    /// The functions below get each byte of a value as one character (`HeaderFields.change`).
+    ///
     /// - Parameters:
     ///   - fields: those of the response.
     ///   - target: the path that the application was asked for.
     func translate(_ fields: inout HeaderFields, of target: String) {
         fields.change(Self.fields) { field, value in
             switch field {
+            case 2: workerScope(value, of: target)
             case 3: refresh(value)
             case 4: cookie(value, of: target)
             default: reference(value)
@@ -63,6 +66,30 @@ struct PublicAddress: Equatable, Sendable {
             path = text[...]
         }
         return inner(path) == nil ? below(path) : text
+    }
+
+    /// Confines the scope that a service worker may have to the application.
+    ///
+    /// A browser resolves the value against the script's URL, and allows every path that begins
+    /// with the result. So the result is always a normal path below `prefix` and a slash; a value
+    /// that has no such form becomes the application's root.
+    func workerScope(_ text: String, of target: String) -> String {
+        var path: String = (WebAddress(text)?.path ?? text[...]).part(before: "?").part(before: "#")
+        if WebAddress(text) == nil, !path.hasPrefix("/") {
+            path = Self.folder(of: target) + "/" + path
+        } else if let own = inner(path[...]) {
+            path = String(own)
+        }
+        // Browsers drop tabs, which could leave a dot segment.
+        guard path.utf8.allSatisfy({ (0x21...0x7E).contains($0) }),
+            let normal = try? ProxyPath.normalized(path)
+        else { return prefix + "/" }
+        return prefix + normal
+    }
+
+    /// The path of a target up to its last slash.
+    private static func folder(of target: String) -> String {
+        target.part(before: "?").parts(separatedBy: "/").dropLast().joined(separator: "/")
     }
 
     /// Translates the URL in `5; url=/next`, which may be in quotation marks.
@@ -91,9 +118,9 @@ struct PublicAddress: Equatable, Sendable {
                 }
             }
         let own = path?.utf8.first == UInt8(ascii: "/") ? path : nil
-        // Without a path, a browser takes the folder of what was asked for.
-        let folder = target.prefix { $0 != "?" }
-        let place = own ?? folder[..<(folder.lastIndex(of: "/") ?? folder.startIndex)]
+        // Without a path, a browser takes the folder of what was asked for. A semicolon in that
+        // folder would let a link add attributes to the cookie.
+        let place = own ?? Self.folder(of: target.part(before: ";"))[...]
         let full = inner(place) == nil ? below(place) : String(place)
         return kept.map { String($0.element) }.joined(separator: ";") + "; Path=" + full
     }

@@ -24,14 +24,13 @@ enum BodyType: Equatable {
             self = .json
             return
         }
-        var type = field.prefix { $0 != ";" }.lowercased()[...]
-        while type.last == " " || type.last == "\t" { type.removeLast() }
+        let type = field.part(before: ";").withoutOuterSpace.lowercased()
         switch type {
         case "application/json", "application/x-www-form-urlencoded", "": self = .json
         case "application/octet-stream": self = .bytes
         default:
             guard type.hasPrefix("application/"), type.hasSuffix("+json") else {
-                throw .unsupportedMediaType(String(type), accepted: accepted)
+                throw .unsupportedMediaType(type, accepted: accepted)
             }
             self = .json
         }

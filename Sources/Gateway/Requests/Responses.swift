@@ -48,11 +48,9 @@ enum EntityTag {
         guard fields.contains("If-None-Match") else { return false }
         let current = tag()
         for field in fields.values(of: "If-None-Match") {
-            for candidate in field.split(separator: ",") {
-                var tag = candidate.drop { $0 == " " || $0 == "\t" }
-                while tag.last == " " || tag.last == "\t" { tag.removeLast() }
-                if tag.hasPrefix("W/") { tag = tag.dropFirst(2) }
-                if tag == "*" || tag == current[...] { return true }
+            for candidate in field.parts(separatedBy: ",") {
+                let tag = candidate.withoutOuterSpace
+                if tag == "*" || tag == current || tag == "W/" + current { return true }
             }
         }
         return false

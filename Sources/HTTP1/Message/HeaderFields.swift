@@ -108,7 +108,15 @@ package struct HeaderFields: Sendable {
         entries = entries.filter { !has($0, name) }
     }
 
+    /// Removes the fields whose name, in lower case, meets the condition.
+    package mutating func removeAll(whereName isUnwanted: (String) -> Bool) {
+        entries = entries.filter { !isUnwanted(string($0.name).lowercased()) }
+    }
+
     /// Replaces the values of the fields called by one of `names`, which are in lower case.
+    ///
+    /// Values are read and written as Latin-1, in which each byte is one `Character`. As UTF-8,
+    /// other bytes would be replaced, and some letters would hide the separator beside them.
     ///
     /// - Parameters:
     ///   - names: the names of the fields.
@@ -121,13 +129,24 @@ package struct HeaderFields: Sendable {
             let entry = entries[index]
             let name = names.firstIndex { storage.span.holdsIgnoringCase($0, at: entry.name) }
             guard let name else { continue }
-            let old = string(entry.value)
+            let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
             let start = storage.count
-            storage.append(contentsOf: new.utf8)
+            for scalar in new.unicodeScalars {
+                if let byte = UInt8(exactly: scalar.value) {
+                    storage.append(byte)
+                } else {
+                    storage.append(contentsOf: scalar.utf8)
+                }
+            }
             entries[index] = Entry(name: entry.name, value: start..<storage.count)
         }
+    }
+
+    private func latin1(_ range: Range<Int>) -> String {
+        guard storage[range].contains(where: { $0 >= 0x80 }) else { return string(range) }
+        return String(String.UnicodeScalarView(storage[range].lazy.map { Unicode.Scalar($0) }))
     }
 
     func string(_ range: Range<Int>) -> String {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The frames of an HTTP message that one node relays to another (docs/proxy.md).
+/// The frames of an HTTP message that one node relays to another (lane protocol §8).
 ///
 /// A frame is one byte of type, four bytes of length, and the contents.
 package enum RelayFrameType: UInt8, Sendable {
