@@ -63,7 +63,10 @@ static int choose_protocol(SSL *connection, const unsigned char **chosen, unsign
 static SSL_CTX *new_context(const SSL_METHOD *method) {
     SSL_CTX *context = libssl.SSL_CTX_new(method);
     if (context == NULL) return NULL;
-    libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, NULL);
+    // The machine's openssl.cnf may demand a later version (MinProtocol).
+    if (libssl.SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, NULL) < TLS1_2_VERSION) {
+        libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, NULL);
+    }
     // A blocked write goes on from another place in memory, because responses are moved there.
     libssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE,
                         SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
@@ -81,6 +84,9 @@ static SSL_CTX *new_context(const SSL_METHOD *method) {
 static copenssl_flaw trust(SSL_CTX *context, copenssl_text authorities, int is_server) {
     BIO *texts = reader(authorities);
     if (texts == NULL) return COPENSSL_NO_AUTHORITY;
+    // Otherwise an intermediate authority counts only with its root, which vouches for others too.
+    libcrypto.X509_STORE_set_flags(libssl.SSL_CTX_get_cert_store(context),
+                                   X509_V_FLAG_PARTIAL_CHAIN);
     int count = 0;
     for (X509 *authority; (authority = next_certificate(texts)) != NULL; count++) {
         // Refused only without memory; one that is there already counts as added.
@@ -148,21 +154,29 @@ static copenssl_flaw add_chain(SSL_CTX *context, copenssl_text text, EVP_PKEY *k
     return COPENSSL_FINE;
 }
 
-static int64_t seconds(const ASN1_TIME *time) {
+int64_t copenssl_seconds(const ASN1_TIME *time) {
     struct tm parts;
     return libcrypto.ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
 }
 
-/// Gives a context its key and certificates, and notes how long they are valid.
-static copenssl_flaw identify(SSL_CTX *context, copenssl_text certificates, copenssl_text text,
-                              copenssl_loaded *loaded) {
+int copenssl_validity(copenssl_context context, int index, int64_t *from, int64_t *until) {
+    OPENSSL_STACK *chain = NULL;
+    libssl.SSL_CTX_ctrl(context.pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain);
+    const X509 *certificate = index == 0 ? libssl.SSL_CTX_get0_certificate(context.pointer)
+                                         : libcrypto.OPENSSL_sk_value(chain, index - 1);
+    if (certificate == NULL) return 0;
+    *from = copenssl_seconds(libcrypto.X509_get0_notBefore(certificate));
+    *until = copenssl_seconds(libcrypto.X509_get0_notAfter(certificate));
+    return 1;
+}
+
+/// Gives a context its key and certificates.
+static copenssl_flaw identify(SSL_CTX *context, copenssl_text certificates, copenssl_text text) {
     EVP_PKEY *key = NULL;
     copenssl_flaw flaw = read_key(text, &key);
     if (key == NULL) return flaw;
     X509 *certificate = find_certificate(certificates, key, &flaw);
     if (certificate != NULL) {
-        loaded->valid_from = seconds(libcrypto.X509_get0_notBefore(certificate));
-        loaded->valid_until = seconds(libcrypto.X509_get0_notAfter(certificate));
         libcrypto.ERR_clear_error();
         int is_used = libssl.SSL_CTX_use_certificate(context, certificate) == 1 &&
                       libssl.SSL_CTX_use_PrivateKey(context, key) == 1;
@@ -173,13 +187,33 @@ static copenssl_flaw identify(SSL_CTX *context, copenssl_text certificates, cope
     return flaw;
 }
 
-/// Leaves out P-521, a handshake with which costs many times as much. OpenSSL before 3.5 has no key
-/// exchange that withstands quantum computers.
+/// Chooses the groups for the key exchange. OpenSSL before 3.5 has none that withstands quantum
+/// computers. In TLS 1.2 the list also limits the curves of certificates, so it needs P-521.
 static void set_groups(SSL_CTX *context) {
-    static const char *const lists[] = {"X25519MLKEM768:X25519:P-256:P-384", "X25519:P-256:P-384"};
+    static const char *const lists[] = {"X25519MLKEM768:X25519:P-256:P-384:P-521",
+                                        "X25519:P-256:P-384:P-521"};
     int is_set = 0;
     for (int i = 0; i < 2 && !is_set; i++) {
         is_set = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, (void *)lists[i]) == 1;
+    }
+}
+
+/// Keeps those of the machine's ciphers for TLS 1.2 that have forward secrecy and authenticate as
+/// they encrypt. If the machine allows no such cipher, only TLS 1.3 is left.
+static void narrow_ciphers(SSL_CTX *context) {
+    const OPENSSL_STACK *ciphers = (const OPENSSL_STACK *)libssl.SSL_CTX_get_ciphers(context);
+    char list[4096] = "";
+    for (int i = 0; i < libcrypto.OPENSSL_sk_num(ciphers); i++) {
+        const SSL_CIPHER *cipher = libcrypto.OPENSSL_sk_value(ciphers, i);
+        const char *name = libssl.SSL_CIPHER_get_name(cipher);
+        int exchange = libssl.SSL_CIPHER_get_kx_nid(cipher);
+        if (exchange != NID_kx_ecdhe && exchange != NID_kx_dhe) continue;
+        if (!libssl.SSL_CIPHER_is_aead(cipher)) continue;
+        if (strlen(list) + strlen(name) + 2 > sizeof list) break;
+        strcat(strcat(list, name), ":");
+    }
+    if (libssl.SSL_CTX_set_cipher_list(context, list) != 1) {
+        libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL);
     }
 }
 
@@ -190,15 +224,14 @@ copenssl_loaded copenssl_server(copenssl_text certificates, copenssl_text key,
     if (copenssl_tls_problem() != NULL) return (copenssl_loaded){.flaw = COPENSSL_REFUSED};
     SSL_CTX *context = new_context(libssl.TLS_server_method());
     if (context == NULL) return flawed(NULL, COPENSSL_REFUSED);
-    copenssl_flaw flaw = identify(context, certificates, key, &loaded);
+    copenssl_flaw flaw = identify(context, certificates, key);
     if (flaw == COPENSSL_FINE && authorities.bytes != NULL) {
         flaw = trust(context, authorities, 1);
         libssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+        copenssl_limit_tickets(context);
     }
     if (flaw != COPENSSL_FINE) return flawed(context, flaw);
-    // OpenSSL's own choice, but for those without forward secrecy, and those that authenticate in a
-    // separate step.
-    libssl.SSL_CTX_set_cipher_list(context, "DEFAULT:!SHA1:!SHA256:!SHA384:!kRSA:!PSK");
+    narrow_ciphers(context);
     set_groups(context);
     libssl.SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
     // Many clients close without a word. HTTP itself tells whether a request is whole.

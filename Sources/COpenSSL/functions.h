@@ -7,6 +7,8 @@
 #ifndef COPENSSL_FUNCTIONS_H
 #define COPENSSL_FUNCTIONS_H
 
+#include "COpenSSL.h"
+
 #include <openssl/bio.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -56,6 +58,8 @@
     F(EVP_PKEY_free) \
     F(EVP_sha256) \
     F(OPENSSL_init_crypto) \
+    F(OPENSSL_sk_num) \
+    F(OPENSSL_sk_value) \
     F(OSSL_LIB_CTX_new) \
     F(OSSL_PARAM_construct_end) \
     F(OSSL_PARAM_construct_octet_string) \
@@ -71,10 +75,14 @@
     F(X509_NAME_add_entry_by_NID) \
     F(X509_NAME_get_entry) \
     F(X509_NAME_get_index_by_NID) \
+    F(X509_OBJECT_get0_X509) \
     F(X509_STORE_add_cert) \
+    F(X509_STORE_get0_objects) \
+    F(X509_STORE_set_flags) \
     F(X509_VERIFY_PARAM_set1_ip_asc) \
     F(X509_add_ext) \
     F(X509_check_private_key) \
+    F(X509_digest) \
     F(X509_free) \
     F(X509_get0_notAfter) \
     F(X509_get0_notBefore) \
@@ -91,10 +99,15 @@
     F(X509_verify_cert_error_string)
 
 #define LIBSSL_FUNCTIONS(F) \
+    F(SSL_CIPHER_get_kx_nid) \
+    F(SSL_CIPHER_get_name) \
+    F(SSL_CIPHER_is_aead) \
     F(SSL_CTX_add_client_CA) \
     F(SSL_CTX_ctrl) \
     F(SSL_CTX_free) \
+    F(SSL_CTX_get0_certificate) \
     F(SSL_CTX_get_cert_store) \
+    F(SSL_CTX_get_ciphers) \
     F(SSL_CTX_new) \
     F(SSL_CTX_set_alpn_protos) \
     F(SSL_CTX_set_alpn_select_cb) \
@@ -103,19 +116,26 @@
     F(SSL_CTX_set_num_tickets) \
     F(SSL_CTX_set_options) \
     F(SSL_CTX_set_session_id_context) \
+    F(SSL_CTX_set_session_ticket_cb) \
     F(SSL_CTX_set_verify) \
     F(SSL_CTX_use_PrivateKey) \
     F(SSL_CTX_use_certificate) \
+    F(SSL_SESSION_get0_ticket_appdata) \
+    F(SSL_SESSION_set1_ticket_appdata) \
     F(SSL_ctrl) \
     F(SSL_do_handshake) \
     F(SSL_free) \
     F(SSL_get0_param) \
     F(SSL_get0_peer_certificate) \
+    F(SSL_get0_verified_chain) \
     F(SSL_get_error) \
+    F(SSL_get_rbio) \
+    F(SSL_get_session) \
     F(SSL_get_verify_result) \
     F(SSL_has_pending) \
     F(SSL_new) \
     F(SSL_read_ex) \
+    F(SSL_session_reused) \
     F(SSL_set1_host) \
     F(SSL_set_accept_state) \
     F(SSL_set_bio) \
@@ -135,5 +155,16 @@
 extern struct libcrypto_functions { LIBCRYPTO_FUNCTIONS(COPENSSL_MEMBER) } libcrypto;
 /// Filled by `copenssl_tls_problem`.
 extern struct libssl_functions { LIBSSL_FUNCTIONS(COPENSSL_MEMBER) } libssl;
+
+// MARK: What the files of this target share
+
+/// Converts a certificate's time to seconds since 1970; 0 if the time is malformed.
+int64_t copenssl_seconds(const ASN1_TIME *time);
+/// When a server accepted the connection, in seconds since 1970.
+int64_t copenssl_accepted_at(const SSL *connection);
+/// Has a server's tickets end with the certificates of their clients.
+void copenssl_limit_tickets(SSL_CTX *context);
+/// See `copenssl_peer_proof`.
+int copenssl_proof_of(SSL *connection, copenssl_proof *proof);
 
 #endif

@@ -11,6 +11,8 @@
 
 struct copenssl_stream {
     SSL *connection;
+    /// When a server accepted the connection, in seconds since 1970.
+    int64_t accepted_at;
     int socket;
     /// How often OpenSSL may still ask the socket for bytes; after that the socket counts as empty.
     int receives;
@@ -122,10 +124,17 @@ static copenssl_stream *new_stream(copenssl_context context, int socket) {
     return stream;
 }
 
-copenssl_stream *copenssl_accept(copenssl_context context, int socket) {
+copenssl_stream *copenssl_accept(copenssl_context context, int socket, int64_t now) {
     copenssl_stream *stream = new_stream(context, socket);
-    if (stream != NULL) libssl.SSL_set_accept_state(stream->connection);
+    if (stream == NULL) return NULL;
+    stream->accepted_at = now;
+    libssl.SSL_set_accept_state(stream->connection);
     return stream;
+}
+
+int64_t copenssl_accepted_at(const SSL *connection) {
+    const copenssl_stream *stream = libcrypto.BIO_get_data(libssl.SSL_get_rbio(connection));
+    return stream->accepted_at;
 }
 
 copenssl_stream *copenssl_connect(copenssl_context context, int socket, const char *host) {
@@ -173,20 +182,24 @@ const char *copenssl_stream_problem(copenssl_stream *stream) {
     return libcrypto.ERR_reason_error_string(libcrypto.ERR_peek_last_error());
 }
 
-size_t copenssl_peer_name(copenssl_stream *stream, char *name, size_t room) {
+long copenssl_peer_name(copenssl_stream *stream, int *place, char *name, size_t room) {
     X509 *certificate = libssl.SSL_get0_peer_certificate(stream->connection);
-    if (certificate == NULL) return 0;
+    if (certificate == NULL) return -1;
     X509_NAME *subject = libcrypto.X509_get_subject_name(certificate);
-    int place = libcrypto.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (place < 0) return 0;
-    X509_NAME_ENTRY *entry = libcrypto.X509_NAME_get_entry(subject, place);
+    *place = libcrypto.X509_NAME_get_index_by_NID(subject, NID_commonName, *place);
+    if (*place < 0) return -1;
+    X509_NAME_ENTRY *entry = libcrypto.X509_NAME_get_entry(subject, *place);
     unsigned char *text = NULL;
     int count = libcrypto.ASN1_STRING_to_UTF8(&text, libcrypto.X509_NAME_ENTRY_get_data(entry));
     if (count < 0) return 0;
     size_t length = (size_t)count <= room ? (size_t)count : 0;
-    memcpy(name, text, length);
+    if (length > 0) memcpy(name, text, length);
     libcrypto.CRYPTO_free(text, __FILE__, __LINE__);
-    return length;
+    return (long)length;
+}
+
+int copenssl_peer_proof(copenssl_stream *stream, copenssl_proof *proof) {
+    return copenssl_proof_of(stream->connection, proof);
 }
 
 // MARK: Bytes

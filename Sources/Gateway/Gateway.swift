@@ -7,7 +7,7 @@ package import Logging
 package import Memberlist
 import Messaging
 import Reactor
-import TLS
+package import TLS
 
 /// Serves the HTTP API of a running node, which `openapi.yaml` describes.
 package final class Gateway: Sendable {
@@ -27,8 +27,8 @@ package final class Gateway: Sendable {
     /// Where the listener for applications is; `nil` if there is none.
     package var proxyAddress: String? { proxyServer?.boundAddress }
 
-    /// When the certificate of the API expires, in seconds since 1970; `nil` without TLS.
-    package var certificateExpiry: Int64? { server.certificateExpiry }
+    /// The certificate that all listeners show; `nil` without TLS.
+    package var identity: ServerIdentity? { server.identity }
 
     private init(_ server: Server, _ proxyServer: Server?, _ services: GatewayServices) {
         self.server = server
@@ -138,18 +138,30 @@ package final class Gateway: Sendable {
     /// Replaces the certificate, tokens, permissions, host names and limits, except for the limit
     /// per address, and how long former members are kept.
     ///
-    /// The other settings are ignored. Invalid settings change nothing.
+    /// The other settings are ignored. Invalid settings change nothing. Connections and requests
+    /// that the new settings refuse have ended when `turned()` returns.
     package func update(_ settings: GatewaySettings) throws(GatewayStartError) {
+        var settings = settings
+        // A listener without TLS goes on without it, so client certificates do not protect it.
+        if !server.speaksTLS { settings.identity = nil }
         try Self.validate(settings)
         services.admission.replace(with: AccessPolicy(settings, isUnix: services.isUnix))
         services.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         services.history.keep(settings.retention)
-        if let identity = settings.identity { server.replaceIdentity(with: identity) }
         var serverSettings = ServerSettings(address: .passed(-1))
         settings.limits.apply(to: &serverSettings)
         for server in servers {
             server.update(serverSettings.limits, connections: serverSettings.connections)
+            if let identity = settings.identity { server.replaceIdentity(with: identity) }
+            server.readmit()
         }
+    }
+
+    /// Runs `work` between the changes that clients and members make to the keyring.
+    package func betweenKeyChanges<Value: Sendable>(
+        _ work: @escaping @Sendable () async -> Value
+    ) async -> Value {
+        await services.keys.editor.betweenChanges(work)
     }
 
     /// Returns when every HTTP thread has completed a turn since the call, or has ended.

@@ -29,6 +29,7 @@ struct GatewayServices: Sendable {
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
     let metadata: MetadataEditor
+    let keys: ClusterKeys
     private let receipts: DeliveryTracker
     private let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
@@ -53,6 +54,7 @@ struct GatewayServices: Sendable {
         proxyAdmission = AccessControl(AccessPolicy(forApplicationsOf: settings))
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
+        keys = ClusterKeys(access: access, save: hooks.saveKeys)
         let receipts = DeliveryTracker(feed: feed)
         self.receipts = receipts
         sampler = Sampler(
@@ -87,7 +89,6 @@ struct GatewayServices: Sendable {
         LeaveRoute(access: access, finish: eventsAndQueries.finish, whenLeft: hooks.whenLeft)
             .add(to: &routes)
         OwnerRoute(roster: access.roster, server: server).add(to: &routes)
-        let keys = ClusterKeys(access: access, save: hooks.saveKeys)
         keys.answerCalls()
         serf.serve(queries: eventsAndQueries.take, keys: keys.handle)
         KeysRoute(keys, access: access, serf: serf).add(to: &routes)

@@ -45,6 +45,13 @@ package struct StreamSocket: ~Copyable {
         try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_NODELAY, to: 1)
     }
 
+    /// Has the close reset a TCP connection, so that the peer gets an error instead of an end.
+    package borrowing func resetAtClose() {
+        var option = linger(l_onoff: 1, l_linger: 0)
+        let size = socklen_t(MemoryLayout<linger>.size)
+        _ = setsockopt(descriptor.number, SOL_SOCKET, SO_LINGER, &option, size)
+    }
+
     /// Reads up to `buffer.count` bytes; `.bytes(0)` is the end of the stream.
     package borrowing func read(
         into buffer: UnsafeMutableRawBufferPointer

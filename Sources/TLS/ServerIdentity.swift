@@ -5,13 +5,17 @@ package import Reactor
 
 /// A server's certificate with its key, and whom the server trusts.
 ///
-/// All its threads share it. A replacement counts for new connections; those that are open keep the
-/// one that they began with.
+/// All its threads share it. Open connections go on with the one that they began with, as long as
+/// its replacement `admits` their clients.
 package final class ServerIdentity: Sendable {
     /// Whether clients must show a certificate.
     package let asksForCertificates: Bool
-    /// When the certificate expires, in seconds since 1970.
+    /// When the certificate or an intermediate one expires, in seconds since 1970.
     package let expiry: Int64
+    /// From when the renewal of one of those is overdue, in seconds since 1970.
+    package let renewal: Int64
+    /// The authorities of clients.
+    private let authorities: Set<Fingerprint>
     private let context: copenssl_context
 
     /// Checks that the files belong together and are valid at `now`, in seconds since 1970.
@@ -30,20 +34,68 @@ package final class ServerIdentity: Sendable {
             }
         }
         context = loaded.context
-        expiry = loaded.valid_until
+        let periods: [Validity] = Self.periods(of: loaded.context)
+        expiry = periods.map(\.until).min() ?? 0
+        renewal = periods.map(\.renewal).min() ?? 0
+        authorities = Self.authorities(of: loaded.context)
         asksForCertificates = files.clientAuthorities != nil
         if let error = CertificateError(loaded, files) { throw error }
         let file = files.certificate.path
-        guard now < loaded.valid_until else { throw .expired(file, since: loaded.valid_until) }
-        guard now >= loaded.valid_from else { throw .notYetValid(file, until: loaded.valid_from) }
+        // An expired intermediate certificate is only warned of: clients may have a newer one.
+        guard let own = periods.first else { throw .noCertificate(file) }
+        guard now < own.until else { throw .expired(file, since: own.until) }
+        guard now >= own.from else { throw .notYetValid(file, until: own.from) }
     }
 
     deinit { copenssl_context_free(context) }
 
     /// Begins a connection on a socket, which must stay open as long as the stream lives.
-    package func accept(on socket: Int32) throws(Errno) -> TLSStream {
-        try TLSStream(copenssl_accept(context, socket))
+    ///
+    /// A ticket counts only if its client's certificate is valid at `now`, in seconds since 1970.
+    package func accept(on socket: Int32, at now: Int64) throws(Errno) -> TLSStream {
+        try TLSStream(copenssl_accept(context, socket, now))
     }
+
+    /// Whether a client that this or a former identity has verified is trusted at `now`.
+    package func admits(_ client: ClientCertificate?, at now: Int64) -> Bool {
+        guard asksForCertificates else { return true }
+        guard let client else { return false }
+        return now < client.expiry && authorities.contains(client.authority)
+    }
+
+    /// The validity of each certificate that clients are shown, the server's own first.
+    private static func periods(of context: copenssl_context) -> [Validity] {
+        guard context.pointer != nil else { return [] }
+        var periods: [Validity] = []
+        var (from, until): (Int64, Int64) = (0, 0)
+        while copenssl_validity(context, Int32(periods.count), &from, &until) == 1 {
+            periods.append(Validity(from: from, until: until))
+        }
+        return periods
+    }
+
+    private static func authorities(of context: copenssl_context) -> Set<Fingerprint> {
+        guard context.pointer != nil else { return [] }
+        var authorities: [Fingerprint] = []
+        var fingerprint = copenssl_fingerprint()
+        while copenssl_authority(context, Int32(authorities.count), &fingerprint) == 1 {
+            authorities.append(Fingerprint(fingerprint))
+        }
+        return Set(authorities)
+    }
+}
+
+/// When a certificate is valid, in seconds since 1970.
+struct Validity {
+    private static let longestWarning: Int64 = 14 * 86_400
+
+    let from: Int64
+    let until: Int64
+
+    /// The beginning of the last two weeks, or of the last quarter if that is shorter.
+    ///
+    /// A fixed time would warn of a certificate for six days from its first second.
+    var renewal: Int64 { until - min(Self.longestWarning, max(0, until - from) / 4) }
 }
 
 /// The files that make a server speak TLS.

@@ -25,6 +25,8 @@ package final class TLSStream {
 
     /// The longest common name, RFC 5280's `ub-common-name` in UTF-8.
     private static let nameBytes = 256
+    /// Most common names of one certificate.
+    private static let nameLimit: Int = 16
 
     private let pointer: OpaquePointer
     /// Whether the last read may have left bytes, or the end of the stream, in the socket.
@@ -55,13 +57,33 @@ package final class TLSStream {
         copenssl_stream_problem(pointer).map { String(cString: $0) } ?? "the connection was lost"
     }
 
-    /// The common name of the peer's certificate, if it has one.
-    package var peerName: String? {
-        let name = [CChar](unsafeUninitializedCapacity: Self.nameBytes) { name, count in
-            count = name.baseAddress.map { copenssl_peer_name(pointer, $0, name.count) } ?? 0
+    /// The common names of the peer's certificate, in the order of its subject.
+    ///
+    /// `ClientCertificate.unreadableName` stands for those above the limit, too.
+    package var peerNames: [String] {
+        var names: [String] = []
+        var place: Int32 = -1
+        var buffer = [CChar](repeating: 0, count: Self.nameBytes)
+        while case let count = copenssl_peer_name(pointer, &place, &buffer, Self.nameBytes),
+            count >= 0
+        {
+            guard names.count < Self.nameLimit else {
+                return names + [ClientCertificate.unreadableName]
+            }
+            let name = String(
+                decoding: buffer[..<count].map(UInt8.init(bitPattern:)),
+                as: UTF8.self
+            )
+            names.append(name.isEmpty ? ClientCertificate.unreadableName : name)
         }
-        guard !name.isEmpty else { return nil }
-        return String(decoding: name.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return names
+    }
+
+    /// The certificate of a server's client, after the handshake; `nil` if it has shown none.
+    package var clientCertificate: ClientCertificate? {
+        var proof = copenssl_proof()
+        guard copenssl_peer_proof(pointer, &proof) == 1 else { return nil }
+        return ClientCertificate(names: peerNames, proof)
     }
 
     /// Reads what has arrived; `.bytes(0)` is the end of the stream.

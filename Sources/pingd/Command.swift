@@ -9,11 +9,17 @@ enum Invocation {
     case answer(String)
     /// `--check-config`.
     case check(ConfigurationSource)
+    /// `--reload`.
+    case reload(process: Int32)
     case run(ConfigurationSource)
 
     init(_ arguments: [String]) throws(StartFailure) {
         do {
             let command = try PingdCommand.parse(arguments)
+            if let process = command.source.reload {
+                self = .reload(process: process)
+                return
+            }
             let source = ConfigurationSource(flags: command.texts, file: command.source.config)
             self = command.source.checkConfig ? .check(source) : .run(source)
         } catch {
@@ -51,7 +57,7 @@ struct PingdCommand: ParsableCommand {
             standard output. SIGTERM or SIGINT leaves the cluster and stops; a second one stops at \
             once. SIGHUP reloads the file: log level, keys, tags, and the HTTP API's \
             certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
-            nothing changes.
+            nothing changes. Open requests that the new settings refuse end.
 
             Under systemd, pingd supports Type=notify, the watchdog and socket activation.
 
@@ -108,6 +114,21 @@ struct SourceOptions: ParsableArguments {
             """
     )
     var checkConfig = false
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Send SIGHUP to the pingd with this process id, wait for the reload, and exit with 0, \
+            with 78 if it failed, or with 1 if there is no answer.
+            """,
+            valueName: "pid"
+        )
+    )
+    var reload: Int32?
+
+    func validate() throws {
+        if let reload, reload <= 0 { throw ValidationError("--reload needs a process id above 0") }
+    }
 }
 
 /// The flags of a group of settings.

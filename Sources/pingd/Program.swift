@@ -30,6 +30,10 @@ enum Program {
                 ProcessSignals.release()
                 try Answer.write(text)
                 exit(ExitStatus.done.rawValue)
+            case .reload(let process):
+                ProcessSignals.release()
+                try ReloadRequest.send(to: process)
+                exit(ExitStatus.done.rawValue)
             case .check(let source):
                 events.enter(.checking)
                 begin { () throws(StartFailure) in

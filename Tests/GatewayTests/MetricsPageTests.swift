@@ -103,13 +103,13 @@ import Testing
             for rule in CountRule.all where !names.contains(where: rule.covers) {
                 // Those whose labels are reasons begin with the first one; this node has no TLS.
                 #expect(
-                    ["refused_total", "ended_total", "certificate_expiry_timestamp_seconds"]
+                    ["refused_total", "ended_total", "_timestamp_seconds"]
                         .contains { rule.description.name.hasSuffix($0) },
                     "\(rule.description.name)"
                 )
             }
             for family in page.families
-            where !["refused_total", "ended_total", "certificate_expiry_timestamp_seconds"]
+            where !["refused_total", "ended_total", "_timestamp_seconds"]
                 .contains(where: family.name.hasSuffix)
             {
                 #expect(!family.samples.isEmpty, "\(family.name) has no value")

@@ -71,25 +71,34 @@ import Testing
 
     @Test(
         arguments: [
-            (nil, [.read, .send, .operate]), ("admin", [.read, .send, .operate]),
-            ("grafana read", [.read]), ("web read,send", [.read, .send]), ("grafana raed", []),
-            ("John Smith", []), ("grafana ", []), ("grafana read,", [.read]),
-        ] as [(String?, Set<Permission>)]
+            ([], [.read, .send, .operate]), (["admin"], [.read, .send, .operate]),
+            (["grafana read"], [.read]), (["web read,send"], [.read, .send]),
+            (["grafana raed"], []), (["John Smith"], []), (["grafana "], []),
+            (["grafana read,"], [.read]), (["Müller"], [.read, .send, .operate]),
+            // What only looks like a space, or hides one.
+            (["g\tread"], []), (["g\u{A0}read"], []), (["g\u{200B}read"], []), (["g\0read"], []),
+            (["g\u{600} read"], [.read]), (["g \u{301}read"], []), (["\u{FFFD}"], []),
+            // Several names.
+            (["Users", "g read"], [.read]), (["g read", "Users"], [.read]),
+            (["Users", "admin"], [.read, .send, .operate]), (["g read", "g read,send"], [.read]),
+            (["Service Accounts", "g send"], [.send]), (["g raed", "Users"], []),
+            (["g read", "g raed"], []),
+        ] as [([String], Set<Permission>)]
     )
     func `the name of a certificate permits what stands behind its space`(
-        name: String?,
+        names: [String],
         permitted: Set<Permission>
     ) {
-        #expect(Permission.granted(to: name) == permitted)
+        #expect(Permission.granted(to: names) == permitted)
         let policy = AccessPolicy(settings { $0.allowed = [.read, .send] }, isUnix: false)
-        let shown = Set(policy.permissions(of: [:], clientName: name))
+        let shown = Set(policy.permissions(of: [:], clientNames: names))
         #expect(shown == permitted.subtracting([.operate]))
         let head = RequestHeadInfo(
             method: .get,
             path: "/x",
             fields: [:],
             group: .read,
-            clientName: name
+            clientNames: names
         )
         #expect((policy.refusal(of: head) == nil) == permitted.contains(.read))
     }

@@ -7,6 +7,7 @@ import HTTP1
 import HTTPServer
 import Messaging
 import Synchronization
+import TLS
 import TestSupport
 import Testing
 
@@ -233,6 +234,28 @@ import Testing
             let chunked = try proxied.served.ask("GET /proxy/node2/dies")
             #expect(chunked.body == "4\r\nhalf\r\n", "without the last chunk")
             try await proxied.settled()
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a client with HTTP 1.0 gets an error for a broken body, and not for a whole one`(
+        isSecure: Bool
+    ) async throws {
+        let root = isSecure ? try IssuedCertificate("/CN=root") : nil
+        let identity = try root?.identity()
+        try await Proxied.run { _, gateway in
+            gateway.identity = identity
+        } _: { proxied in
+            func body(_ request: String) throws -> String {
+                let trust = try root.map { try ServerTrust($0.file()) }
+                let client = try TestConnection(proxied.served.address, trust: trust)
+                try client.send(request)
+                return try client.lastResponse().body
+            }
+            #expect(throws: (any Error).self) { try body("GET /proxy/node2/dies HTTP/1.0\r\n\r\n") }
+            let whole = "POST /proxy/node2/echo HTTP/1.0\r\nContent-Length: 2\r\n\r\nhi"
+            let echoed = try body(whole)
+            #expect(echoed == "hi")
         }
     }
 

@@ -90,6 +90,15 @@ import Testing
         #expect(!identity.asksForCertificates)
     }
 
+    @Test(arguments: [(6, 36), (40, 240), (90, 336), (3_650, 336)] as [(Int64, Int64)])
+    func `a renewal is overdue in the last quarter, and for two weeks at most`(
+        days: Int64,
+        hours: Int64
+    ) {
+        let validity = Validity(from: Self.now, until: Self.now + days * 86_400)
+        #expect(validity.until - validity.renewal == hours * 3_600)
+    }
+
     @Test func `what is missing is said`() {
         let (certificate, key) = Self.parts(Self.server)
         #expect(problem(Self.file(key)) == .noCertificate("web1.pem"))

@@ -4,6 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import pingd
+
 /// What SIGHUP changes in a running daemon.
 @Suite(.scoped) struct ReloadTests {
     private struct Node {
@@ -195,6 +197,60 @@ import Testing
         node.program.send(signal: SIGHUP)
         #expect(node.program.errors.wait(for: "the keyring \(path) no longer exists") != nil)
         #expect(try node.ask("/keys").components(separatedBy: "\"bits\"").count == 2)
+    }
+
+    private func install(_ key: String, at node: Node) throws {
+        let order = #"{"action":"install","key":"\#(key)"}"#
+        try #require(try node.ask("/keys", ["--data", order]).hasSuffix(" 200"))
+    }
+
+    private func keyCount(_ node: Node) throws -> Int {
+        try node.ask("/keys").components(separatedBy: "\"bits\"").count - 1
+    }
+
+    @Test func `the keyring's file is compared with the keys that the node has`() throws {
+        let (first, second) = (Temporary.path(), Temporary.path())
+        let key = try KeyText.key(KeyTests.key)
+        for path in [first, second] { try KeyringFile.write([key], path: path) }
+        let node = try Node("keyring: \(first)\n")
+        try install(KeyTests.long, at: node)
+        try KeyringFile.write([key], path: first)
+        _ = try node.reload("keyring: \(first)\n", until: "reloaded changed=keyring")
+        #expect(try keyCount(node) == 1)
+        _ = try node.reload("keyring: \(second)\n", until: "reloaded changed=nothing")
+        try install(KeyTests.long, at: node)
+        #expect(try KeyringFile.read(path: second).count == 2, "keys are saved to the new file")
+    }
+
+    @Test func `keys that no file keeps outlive a reload that does not change the key`() throws {
+        let node = try Node("key: \(KeyTests.key)\n")
+        try install(KeyTests.long, at: node)
+        _ = try node.reload("key: \(KeyTests.key)\n", until: "reloaded changed=nothing")
+        #expect(try keyCount(node) == 2)
+    }
+
+    @Test func `the command that reloads waits for the result, and fails with it`() throws {
+        let node = try Node("http-allow: read\n")
+        func reload(_ settings: String) throws -> Int32 {
+            try settings.write(toFile: node.file.path, atomically: false, encoding: .utf8)
+            return try TestProgram("pingd").run(["--reload", "\(node.program.pid)"]).status
+        }
+        #expect(try reload("http-allow: sned\n") == 78)
+        #expect(try reload("http-allow: send\n") == 0)
+        #expect(try node.ask("/members").hasSuffix(" 403"))
+        #expect(throws: StartFailure.self) { try Invocation(["--reload", "0"]) }
+    }
+
+    @Test func `a request during a reload gets the result of the next one`() {
+        var queue = ReloadQueue()
+        let requests = (1...3).map { ReloadRequest(sender: $0) }
+        #expect(
+            [requests[0], nil, requests[1], requests[2]].map { queue.add($0) } == [
+                true, false, false, false,
+            ]
+        )
+        #expect(queue.finish() == [requests[0]] && !queue.isIdle)
+        #expect(queue.finish() == [requests[1], requests[2]] && queue.isIdle)
     }
 
     @Test func `requests stand in the log at debug, with their ids`() throws {

@@ -115,11 +115,32 @@ import Testing
         #expect(try node.ask("/members", ["--cert", mistyped.path]).hasSuffix(" 403"))
     }
 
+    @Test(arguments: ["MinProtocol = TLSv1.3", "CipherString = ECDHE-ECDSA-AES256-GCM-SHA384"])
+    func `what the machine's OpenSSL forbids stays forbidden`(setting: String) throws {
+        let server = try Authority().server()
+        let settings = try TemporaryFile(
+            "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n\(setting)\n"
+        )
+        let address = "127.0.0.1:\(TestPort.next())"
+        let program = try TestProgram("pingd").start(
+            ["--bind", "127.0.0.1:0", "--http", address, "--http-tls-cert", server.path],
+            environment: ["OPENSSL_CONF": settings.path]
+        )
+        try #require(program.errors.wait(for: "HTTP API is listening") != nil)
+        func connects(_ options: [String]) throws -> Bool {
+            try TestProgram(path: "/usr/bin/curl")
+                .run(["--insecure", "https://\(address)/healthz"] + options).status == 0
+        }
+        #expect(try connects([]))
+        #expect(try !connects(["--tls-max", "1.2", "--ciphers", "ECDHE-ECDSA-AES128-GCM-SHA256"]))
+        withExtendedLifetime((server, settings)) {}
+    }
+
     @Test func `a hangup takes over a renewed certificate, and keeps the old one if it is wrong`()
         throws
     {
         let authority = try Authority()
-        let server = try authority.server()
+        let server = try authority.server(days: 6)
         let node = try Node(authority, ["--http-tls-cert", server.path])
         #expect(try node.ask("/healthz").hasSuffix(" 200"))
         let good = try String(contentsOfFile: server.path, encoding: .utf8)
@@ -128,13 +149,13 @@ import Testing
         let log = try #require(node.program.errors.wait(for: "nothing was reloaded"))
         #expect(log.contains("\(server.path) has no certificate"))
         #expect(try node.ask("/healthz").hasSuffix(" 200"))
-        let short = try authority.server(days: 5)
-        try String(contentsOfFile: short.path, encoding: .utf8)
+        let old = try IssuedCertificate("/CN=web1", days: -80...5)
+        try String(contentsOfFile: old.bundlePath, encoding: .utf8)
             .write(toFile: server.path, atomically: true, encoding: .utf8)
         node.program.send(signal: SIGHUP)
         _ = try #require(node.program.errors.wait(for: "reloaded changed=http-tls-cert"))
         _ = try #require(node.program.errors.wait(for: "certificate of the HTTP API expires soon"))
-        #expect(try node.ask("/status").contains("certificate-expires"))
+        #expect(try node.ask("/status", ["--insecure"]).contains("certificate-expires"))
         try good.write(toFile: server.path, atomically: true, encoding: .utf8)
         node.program.send(signal: SIGHUP)
         _ = try #require(node.program.errors.wait(for: "reloaded changed=http-tls-cert", times: 2))

@@ -41,7 +41,8 @@ tests:
       - { series: 'pingd_http_requests_total{job="pingd",instance="a",route="unmatched",method="GET",code="404"}', values: '0+600x120' }
       - { series: 'pingd_http_connections_refused_total{job="pingd",instance="a",reason="too-many"}', values: '0x120' }
       - { series: 'pingd_http_accept_failures_total{job="pingd",instance="a"}', values: '0x120' }
-      - { series: 'pingd_http_certificate_expiry_timestamp_seconds{job="pingd",instance="a"}', values: '9000000x120' }
+      - { series: 'pingd_http_certificate_expiry_timestamp_seconds{job="pingd",instance="a"}', values: '518400x120' }
+      - { series: 'pingd_http_certificate_renewal_timestamp_seconds{job="pingd",instance="a"}', values: '388800x120' }
       - { series: 'process_open_fds{job="pingd",instance="a"}', values: '700x120' }
       - { series: 'process_max_fds{job="pingd",instance="a"}', values: '1000x120' }
       - { series: 'pingd_metrics_refused_series_total{job="pingd",instance="a"}', values: '0x120' }

@@ -276,7 +276,9 @@ groups:
             the number of open ones.
 
       - alert: PingdCertificateExpires
-        expr: pingd_http_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: >-
+          pingd_http_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless pingd_http_certificate_renewal_timestamp_seconds > time()
         labels: { severity: warning }
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

@@ -44,7 +44,11 @@ sed -i 's/log-level: info/log-level: debug/' $settings
 systemctl reload pingd || fail 'it is not reloaded'
 [[ $(property MainPID) == "$pid" ]] || fail 'a reload is a restart'
 said 'reloaded.*log-level=debug' || fail 'it has not read its settings again'
-say "is reloaded"
+echo 'profile: fast' >> $settings
+! systemctl reload pingd 2> /dev/null || fail 'a reload with wrong settings succeeds'
+[[ $(property MainPID) == "$pid" ]] || fail 'a failed reload ends it'
+sed -i '/profile/d' $settings
+say "is reloaded, and says if that fails"
 
 kill -KILL "$pid"
 wait_until 20 is_other "$pid" || fail 'it is not started again after a crash'

@@ -84,9 +84,6 @@ typedef struct {
     copenssl_flaw flaw;
     /// OpenSSL's words on the flaw; they are never freed.
     const char *_Nullable words;
-    /// When the certificate is valid, in seconds since 1970.
-    int64_t valid_from;
-    int64_t valid_until;
 } copenssl_loaded;
 
 /// Makes the side of a server. `certificates` has that of the key, and those that lead to its
@@ -96,6 +93,27 @@ copenssl_loaded copenssl_server(copenssl_text certificates, copenssl_text key,
 /// Makes the side of a client, which trusts these authorities; the system's if there are none.
 copenssl_loaded copenssl_client(copenssl_text authorities);
 void copenssl_context_free(copenssl_context context);
+
+/// Tells when a certificate that a server shows is valid, in seconds since 1970. The server's own
+/// has the index 0, and its intermediate ones follow. Returns 0 behind the last.
+int copenssl_validity(copenssl_context context, int index, int64_t *from, int64_t *until);
+
+/// The SHA-256 of a certificate.
+typedef struct {
+    uint64_t words[4];
+} copenssl_fingerprint;
+
+/// Tells an authority that a context trusts, before threads share the context. Returns 0 behind the
+/// last.
+int copenssl_authority(copenssl_context context, int index, copenssl_fingerprint *print);
+
+/// What a server has verified of a client's certificate.
+typedef struct {
+    /// The trusted authority at which the chain of certificates ends.
+    copenssl_fingerprint authority;
+    /// When the first certificate of that chain expires, in seconds since 1970.
+    int64_t valid_until;
+} copenssl_proof;
 
 /// What a new certificate is for.
 typedef struct {
@@ -120,8 +138,9 @@ char *_Nullable copenssl_issue(copenssl_order order, copenssl_text issuer,
 /// A connection over TLS on a socket that does not block, and that is not closed with it.
 typedef struct copenssl_stream copenssl_stream;
 
-/// Makes the server's end of a connection. Returns NULL without memory.
-copenssl_stream *_Nullable copenssl_accept(copenssl_context context, int socket);
+/// Makes the server's end of a connection at `now`, in seconds since 1970. Returns NULL without
+/// memory.
+copenssl_stream *_Nullable copenssl_accept(copenssl_context context, int socket, int64_t now);
 /// Makes the client's end, for a server whose certificate must have this name or address.
 copenssl_stream *_Nullable copenssl_connect(copenssl_context context, int socket,
                                             const char *host);
@@ -142,9 +161,12 @@ typedef enum {
 copenssl_step copenssl_shake_hands(copenssl_stream *stream);
 /// Says why the last call of this thread for the stream has failed; the words are never freed.
 const char *_Nullable copenssl_stream_problem(copenssl_stream *stream);
-/// Writes the common name of the peer's certificate, in UTF-8. Returns its length; 0 if there is
-/// none, or if it does not fit.
-size_t copenssl_peer_name(copenssl_stream *stream, char *name, size_t room);
+/// Writes the next common name of the peer's certificate in UTF-8, and moves `place`, which begins
+/// at -1. Returns its length; 0 if it cannot be read or does not fit, and -1 behind the last.
+long copenssl_peer_name(copenssl_stream *stream, int *place, char *name, size_t room);
+/// Tells what was verified of the peer's certificate, also in a resumed session. Returns 0 if the
+/// peer has shown none.
+int copenssl_peer_proof(copenssl_stream *stream, copenssl_proof *proof);
 
 enum {
     /// The socket has nothing more, or takes nothing more.

@@ -128,33 +128,36 @@ final class AccessPolicy: Sendable {
             }
         }
         guard let permission else { return nil }
-        if let name = head.clientName, !Permission.granted(to: name).contains(permission) {
-            return .notPermitted(permission, toClient: name)
-        }
+        if let refusal = refusal(of: permission, toCertificate: head.clientNames) { return refusal }
         guard !allowed.contains(permission) else { return nil }
         return .notPermitted(permission, isTokenAtFault: false)
+    }
+
+    private func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {
+        guard !names.isEmpty, !Permission.granted(to: names).contains(permission) else {
+            return nil
+        }
+        return .notPermitted(permission, toClient: names.joined(separator: " / "))
     }
 
     /// Why a client that was admitted may not do this as well; `nil` if it may.
     func refusal(
         of permission: Permission,
         to fields: HeaderFields,
-        clientName: String? = nil
+        clientNames: [String] = []
     ) -> Problem? {
-        guard !permissions(of: fields, clientName: clientName).contains(permission) else {
+        guard !permissions(of: fields, clientNames: clientNames).contains(permission) else {
             return nil
         }
-        if let clientName, !Permission.granted(to: clientName).contains(permission) {
-            return .notPermitted(permission, toClient: clientName)
-        }
-        return .notPermitted(permission, isTokenAtFault: allowed.contains(permission))
+        return refusal(of: permission, toCertificate: clientNames)
+            ?? .notPermitted(permission, isTokenAtFault: allowed.contains(permission))
     }
 
     func allows(_ permission: Permission) -> Bool { allowed.contains(permission) }
 
     /// What the node, the client's certificate and its token permit, in the order of `Permission`.
-    func permissions(of fields: HeaderFields, clientName: String? = nil) -> [Permission] {
-        var granted = allowed.intersection(Permission.granted(to: clientName))
+    func permissions(of fields: HeaderFields, clientNames: [String] = []) -> [Permission] {
+        var granted = allowed.intersection(Permission.granted(to: clientNames))
         if !tokens.isEmpty {
             let token = tokens.shown(in: fields.values(of: "Authorization"))
             granted.formIntersection(token?.permissions ?? [])
@@ -238,14 +241,17 @@ final class AccessControl: Sendable {
         current.withLock { $0 }.allows(permission)
     }
 
-    /// See `AccessPolicy.refusal(of:to:clientName:)`.
+    /// See `AccessPolicy.refusal(of:to:clientNames:)`.
+    ///
+    /// The request needs the permission from now on, so it ends if a reload takes that away.
     func refusal(of permission: Permission, to request: Request) -> Problem? {
-        current.withLock { $0 }
-            .refusal(of: permission, to: request.fields, clientName: request.clientName)
+        request.require(permission.group)
+        return current.withLock { $0 }
+            .refusal(of: permission, to: request.fields, clientNames: request.clientNames)
     }
 
-    /// See `AccessPolicy.permissions(of:clientName:)`.
+    /// See `AccessPolicy.permissions(of:clientNames:)`.
     func permissions(of request: Request) -> [Permission] {
-        current.withLock { $0 }.permissions(of: request.fields, clientName: request.clientName)
+        current.withLock { $0 }.permissions(of: request.fields, clientNames: request.clientNames)
     }
 }

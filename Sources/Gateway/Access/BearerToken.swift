@@ -91,15 +91,12 @@ package enum Permission: String, CaseIterable, Sendable {
         }
     }
 
-    /// What a certificate with this common name permits its holder.
-    ///
-    /// The name is like a line in the file of tokens: behind the first space stands what it
-    /// permits, as in `grafana read`. A name without a space permits everything. A list that cannot
-    /// be read permits nothing, so that a mistake opens nothing.
-    static func granted(to name: String?) -> Set<Permission> {
-        guard let name, let space = name.firstIndex(of: " ") else { return Set(allCases) }
-        let words = name[space...].split { $0 == "," || $0 == " " }
-        let permissions = words.compactMap { Permission(rawValue: String($0)) }
-        return permissions.count == words.count ? Set(permissions) : []
+    /// The routes that need this permission.
+    var group: RouteGroup {
+        switch self {
+        case .read: .read
+        case .send: .send
+        case .operate: .operate
+        }
     }
 }

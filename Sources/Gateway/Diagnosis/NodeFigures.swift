@@ -32,7 +32,7 @@ struct NodeFigures: Sendable {
     var queues: [String: UInt64] = [:]
     /// By how much counters have grown recently, by their names in `GET /self`.
     var growth = RecentCounts.Growth()
-    /// How long the certificate of the API is still valid; `nil` without TLS.
+    /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
     var certificateTime: Duration?
     var openDescriptors: UInt64?
     var maximumDescriptors: UInt64?

@@ -13,8 +13,6 @@ enum NodeFindings {
     /// How long a node may look for its cluster before that is a finding: a healthy one joins at
     /// once.
     static let joinTime = Duration.seconds(2)
-    /// How long before its end a certificate should be renewed.
-    static let renewalTime = Duration.seconds(14 * 86_400)
 
     static func of(_ node: NodeFigures) -> [FindingBody] {
         [
@@ -140,7 +138,7 @@ enum NodeFindings {
     }
 
     private static func certificate(_ node: NodeFigures) -> [FindingBody] {
-        guard let time = node.certificateTime, time < renewalTime else { return [] }
+        guard let time = node.certificateTime else { return [] }
         let days = Int(time / .seconds(86_400))
         let isOver = time <= .zero
         return [
@@ -150,9 +148,10 @@ enum NodeFindings {
                 of: node.name,
                 isOver
                     ? "The TLS certificate of \(node.name) has expired; clients do not trust it."
-                    : "The TLS certificate of \(node.name) expires in \(days) "
-                        + (days == 1 ? "day." : "days."),
-                advice: "Renew the file of --http-tls-cert, then reload: systemctl reload pingd."
+                    : "The TLS certificate of \(node.name) expires in "
+                        + (days == 0 ? "less than a day." : days == 1 ? "1 day." : "\(days) days."),
+                advice: "Renew the file of --http-tls-cert with its intermediate certificates, "
+                    + "then reload: systemctl reload pingd."
             )
         ]
     }

@@ -47,8 +47,10 @@ struct SelfExamination: Sendable {
         figures.hasSilentMembers = troubles.contains { now - $0.since < Self.silenceMemory }
         figures.queues = queues
         figures.growth = recent.growth(to: counters, at: MonotonicClock.now)
-        figures.certificateTime = queues["http-certificate-expiry"].map { expiry in
-            .seconds(Int64(clamping: expiry) - now / 1_000)
+        if let expiry = queues["http-certificate-expiry"],
+            let renewal = queues["http-certificate-renewal"], renewal <= now / 1_000
+        {
+            figures.certificateTime = .seconds(Int64(clamping: expiry) - now / 1_000)
         }
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors

@@ -52,6 +52,15 @@ final class KeyringEditor: Sendable {
         return try result.get()
     }
 
+    /// Runs `work` after all earlier orders, and before all later ones.
+    func betweenChanges<Value: Sendable>(
+        _ work: @escaping @Sendable () async -> Value
+    ) async -> Value {
+        await withCheckedContinuation { continuation in
+            jobs.yield { continuation.resume(returning: await work()) }
+        }
+    }
+
     /// Performs an order that all members get: a key that this ring lacks needs no removal here.
     func performAsMember(_ order: KeyringChange) async throws(Problem) -> KeysBody {
         if case .remove(let id) = order {

@@ -363,5 +363,10 @@ extension CountRule {
             "When the TLS certificate of the API expires, in seconds since 1970."
         )
         .of("http-certificate-expiry"),
+        gauge(
+            "http_certificate_renewal_timestamp_seconds",
+            "From when the renewal of that certificate is overdue, in seconds since 1970."
+        )
+        .of("http-certificate-renewal"),
     ]
 }

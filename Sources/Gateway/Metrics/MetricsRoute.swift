@@ -5,6 +5,7 @@ import HTTPServer
 import Memberlist
 import PrometheusText
 import Synchronization
+import TLS
 
 /// `GET /metrics`: every count, for Prometheus.
 ///
@@ -234,8 +235,8 @@ final class ServerReference: Sendable {
     /// See `Server.wake`.
     func wake(_ topic: Topic) { state.withLock { $0.server }?.wake(topic) }
 
-    /// See `Server.certificateExpiry`.
-    var certificateExpiry: Int64? { state.withLock { $0.server }?.certificateExpiry }
+    /// See `Server.identity`.
+    var identity: ServerIdentity? { state.withLock { $0.server }?.identity }
 
     var speaksTLS: Bool { state.withLock { $0.server }?.speaksTLS ?? false }
 
@@ -267,7 +268,10 @@ final class ServerReference: Sendable {
             "http-connections": now.connectionsOpen, "http-parked": now.parked,
             "http-streams": now.streams,
         ]
-        queues["http-certificate-expiry"] = certificateExpiry.map { Int($0) }
+        if let identity {
+            queues["http-certificate-expiry"] = Int(identity.expiry)
+            queues["http-certificate-renewal"] = Int(identity.renewal)
+        }
         return (
             counters.mapValues { UInt64(max(0, $0)) }, queues.mapValues { UInt64(max(0, $0)) }
         )

@@ -116,6 +116,7 @@ extension ServerConnection {
         guard response.status.allowsContent, !exchange.isHead else {
             return endResponse(keepsAlive: keeps, at: now)
         }
+        outgoing.isUnfinished = true
         enter(.streaming, at: now)
         // See `receiveEnd(at:)`.
         guard !peerHasEnded else {
@@ -157,6 +158,7 @@ extension ServerConnection {
         at now: Instant
     ) -> ServerEffect {
         guard phase == .streaming else { return .wait }
+        outgoing.isUnfinished = false
         var keeps = outgoing.keepsAlive && !closes && !isFinishing
         switch outgoing.framing {
         case .close: break
@@ -170,10 +172,17 @@ extension ServerConnection {
 
     /// Closes the connection after the pieces that were sent, because the content breaks off.
     ///
-    /// Unless the end is marked by the close, the client notices that the rest is missing.
+    /// The client notices that the rest is missing, unless `closeWouldHideLoss`.
     package mutating func breakStream(at now: Instant) {
         guard phase == .streaming else { return }
         close(lingers: false, at: now)
+    }
+
+    /// Whether the client would take an orderly close for the end of content that is incomplete.
+    ///
+    /// The driver must then reset the connection (RFC 9112 §8).
+    package var closeWouldHideLoss: Bool {
+        outgoing.framing == .close && !isUpgraded && (outgoing.isUnfinished || unsentCount > 0)
     }
 }
 
@@ -207,4 +216,6 @@ struct OutgoingStream: Equatable, Sendable {
     var framing = ResponseSerializer.Framing.chunks
     /// Whether the bytes are those of another protocol.
     var isUpgraded = false
+    /// Whether the content has begun, and the driver has not ended it.
+    var isUnfinished = false
 }

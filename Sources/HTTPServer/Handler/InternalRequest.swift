@@ -24,7 +24,9 @@ extension Router {
         case .pass: return notFound
         case .run(let handler):
             let request = Request(routed, body: [], id: "internal", from: .unix(path: ""))
-            return await reply(to: request, of: handler, within: limit) ?? notFound
+            let response = await reply(to: request, of: handler, within: limit)
+            // The rules may have changed while the request waited.
+            return routed.refusal(by: self) ?? response ?? notFound
         }
     }
 

@@ -52,8 +52,14 @@ package struct Request: Sendable {
 
     package var fields: HeaderFields { dispatch.head.fields }
 
-    /// The common name of the client's certificate, if it has shown one with a name.
-    package var clientName: String? { dispatch.clientName }
+    /// The common names of the client's certificate; empty without a certificate.
+    package var clientNames: [String] { dispatch.clientNames }
+
+    /// Notes that this request needs the rights of `group` beside those of its route.
+    ///
+    /// `Server.readmit()` ends the request if its client loses them. The need may depend only on
+    /// the head, because requests with the same head share the note.
+    package func require(_ group: RouteGroup) { dispatch.require(group) }
 
     /// The client's address: `127.0.0.1:5312`, or `unix`.
     package var peer: String { address.peerName }

@@ -89,6 +89,7 @@ package final class Server: Sendable {
 
     /// Replaces the number of connections, and the limits of new ones.
     ///
+    /// With other limits, open connections close after their next response.
     /// `connectionsPerAddress` stays.
     package func update(_ limits: HTTPLimits, connections: Int) {
         for loop in loops {
@@ -100,12 +101,24 @@ package final class Server: Sendable {
 
     package var speaksTLS: Bool { context.identity != nil }
 
-    /// When the certificate expires, in seconds since 1970; `nil` without TLS.
-    package var certificateExpiry: Int64? { context.identity?.value.expiry }
+    /// The certificate that new connections are shown; `nil` without TLS.
+    package var identity: ServerIdentity? { context.identity?.value }
 
     /// Shows new connections another certificate; does nothing if the server speaks no TLS.
     package func replaceIdentity(with identity: ServerIdentity) {
         context.identity?.replace(with: identity)
+    }
+
+    /// Ends the connections and requests that the present identity and `Router.admission` refuse.
+    ///
+    /// Call this after a change of either. It is done when `turned()` returns.
+    package func readmit() {
+        for loop in loops {
+            loop.remote.post { loop in
+                guard let server = loop.resident as? ServerLoop else { return }
+                for session in server.sessions.values { session.readmit() }
+            }
+        }
     }
 
     /// Has each connection close after its next response, while the server goes on.

@@ -107,6 +107,10 @@ final class ServerLoop {
     }
 
     func adopt(_ limits: HTTPLimits, connections: Int) {
+        // An open connection keeps its limits, so its client has to open another one.
+        if limits != self.limits.values {
+            for session in sessions.values { session.connection.closesAfterResponse = true }
+        }
         self.limits = SharedLimits(limits)
         self.connections = connections
         // These heads were parsed under the old limits.
@@ -206,4 +210,9 @@ final class DateClock {
         validUntil = now + .microseconds(1_000_000 - wall % 1_000_000)
         return date
     }
+}
+
+extension WallClock {
+    /// The time of day as certificates count it, in seconds since 1970.
+    static var seconds: Int64 { microseconds / 1_000_000 }
 }

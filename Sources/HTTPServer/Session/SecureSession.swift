@@ -19,8 +19,8 @@ final class SecureSession: Session {
     private var refusal: [ServerProblem] = []
     /// What the socket has reported during the handshake.
     private var reported: Readiness = .read
-    /// The common name of the client's certificate.
-    private var clientName: String?
+    /// `nil` unless the client has shown a certificate.
+    private var client: ClientCertificate?
     /// Whether the session is in the `HandshakeQueue`.
     var isQueued = false
 
@@ -31,7 +31,7 @@ final class SecureSession: Session {
         isTurnedAway: Bool,
         identity: ServerIdentity
     ) throws(Errno) {
-        tls = try identity.accept(on: socket.number)
+        tls = try identity.accept(on: socket.number, at: WallClock.seconds)
         try super.init(id, socket, server: server, isTurnedAway: isTurnedAway)
     }
 
@@ -54,7 +54,9 @@ final class SecureSession: Session {
         switch tls.shakeHands() {
         case .done:
             isShakingHands = false
-            clientName = tls.peerName
+            client = tls.clientCertificate
+            // The handshake may have begun under authorities that a reload has replaced since.
+            guard isClientTrusted else { return close() }
             proceed()
         case .wantsRead: wait(reads: true)
         case .wantsWrite: wait(reads: false)
@@ -109,7 +111,8 @@ final class SecureSession: Session {
     }
 
     override func close() {
-        if !isClosed, !isShakingHands { tls?.end() }
+        // TLS's closure alert would tell the client that the response is whole (RFC 9112 §9.8).
+        if !isClosed, !isShakingHands, !connection.closeWouldHideLoss { tls?.end() }
         super.close()
     }
 
@@ -145,12 +148,21 @@ final class SecureSession: Session {
 
     /// A head that was admitted for one certificate may be refused to another.
     override func recentHead(of bytes: UnsafeRawBufferPointer) -> RoutedRequest? {
-        clientName == nil ? super.recentHead(of: bytes) : nil
+        client == nil ? super.recentHead(of: bytes) : nil
     }
 
     override func route(_ head: RequestHead) -> RoutedRequest {
-        guard let clientName else { return super.route(head) }
-        return RoutedRequest(head, router: server.router, clientName: clientName)
+        guard let client else { return super.route(head) }
+        return RoutedRequest(head, router: server.router, clientNames: client.names)
+    }
+
+    override func readmit() {
+        guard !isShakingHands, tls != nil else { return }
+        if isClientTrusted { super.readmit() } else { close() }
+    }
+
+    private var isClientTrusted: Bool {
+        server.context.identity?.value.admits(client, at: WallClock.seconds) == true
     }
 }
 

@@ -108,6 +108,20 @@ extension Session {
     }
 }
 
+/// Responses that outlast a change of the rules of admission.
+extension Session {
+    /// Ends the open request if its client may not make it any more.
+    ///
+    /// Only a parked request gets the refusal. Any other has begun its response or its work, and a
+    /// refusal would claim that nothing was done. So its connection closes.
+    func endRefusedRequest() {
+        let request = pending?.note.request ?? stream?.request ?? exchange?.note.request
+        guard !isClosed, let refusal = request?.refusal(by: server.router) else { return }
+        guard let pending, pending.topic != nil else { return close() }
+        answer(pending, with: refusal)
+    }
+}
+
 /// A request that waits for its response.
 final class PendingReply {
     enum Kind {
@@ -161,8 +175,13 @@ struct SessionID: Hashable, Sendable {
 /// The stream that a session is sending; an object, so that other sessions keep no room for one.
 final class ActiveStream {
     var response: ResponseStream
+    /// The request that the stream answers.
+    let request: RoutedRequest?
 
-    init(_ response: ResponseStream) { self.response = response }
+    init(_ response: ResponseStream, to request: RoutedRequest?) {
+        self.response = response
+        self.request = request
+    }
 }
 
 /// Responses whose content is produced while it is sent.
@@ -181,7 +200,7 @@ extension Session {
         count(head.status, bytes: head.body.count, note)
         let effect = connection.stream(serverResponse(head, note), at: now)
         guard connection.isStreaming else { return effect }
-        self.stream = ActiveStream(stream)
+        self.stream = ActiveStream(stream, to: note.request)
         server.wait(self, on: stream.topic, isStream: true)
         return effect
     }
@@ -240,8 +259,11 @@ struct RequestNote {
     var log: RequestLog?
     /// `nil` for a refused connection, which has no request.
     var measured: RequestCounter.Measured?
+    /// `nil` for a refused connection, and for a malformed request.
+    var request: RoutedRequest?
+
     /// See `Router.fieldChange`.
-    var fieldChange: Router.FieldChange?
+    var fieldChange: Router.FieldChange? { request?.fieldChange }
 }
 
 /// Logs one request at level debug.

@@ -95,6 +95,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     func close() {
         guard !isClosed else { return }
         isClosed = true
+        if connection.closeWouldHideLoss { socket.resetAtClose() }
         takeBack(isReset: true)
         count(connection.endTurn(&server.buffers))
         countDeparture(pending?.note)
@@ -250,6 +251,13 @@ class Session: ReadinessHandler, DeadlineHandler {
     /// Whether the client uses TLS.
     var isSecure: Bool { false }
 
+    /// Judges the current request again, because the rules of admission have changed.
+    func readmit() {
+        // A request whose body is arriving is routed again when the body is complete.
+        dispatch = nil
+        endRefusedRequest()
+    }
+
     /// Handles requests until `connection` has none, or a response has to wait.
     private func answer(_ first: consuming ServerEffect, _ known: RoutedRequest?) {
         var effect = first
@@ -320,7 +328,7 @@ class Session: ReadinessHandler, DeadlineHandler {
             id: dispatch.requestID ?? server.requestIDs.next(),
             log: server.logsRequests ? RequestLog(dispatch.head) : nil,
             measured: server.requestCounter.begin(dispatch.route, dispatch.head.method, at: now),
-            fieldChange: dispatch.fieldChange
+            request: dispatch
         )
     }
 

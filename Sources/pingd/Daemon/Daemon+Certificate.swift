@@ -7,29 +7,30 @@ import TLS
 
 /// Warns in the log of a certificate that expires.
 extension Daemon {
-    /// How long before its end a certificate is warned of; `GET /status` does the same.
-    private static let renewalSeconds: Int64 = 14 * 86_400
+    /// How often the certificate is looked at; some are valid for less than a day.
+    private static let certificateInterval: Duration = .seconds(600)
 
-    /// Warns once a day of a certificate that is about to expire.
+    /// Warns once a day of a certificate whose renewal is overdue.
     func watchCertificate(of gateway: Gateway) -> Task<Void, Never> {
         Task {
-            while !Task.isCancelled, gateway.certificateExpiry != nil {
-                warnOfCertificate(of: gateway)
-                try? await Task.sleep(for: .seconds(86_400))
+            while !Task.isCancelled, gateway.identity != nil {
+                let hasWarned: Bool = warnOfCertificate(of: gateway)
+                try? await Task.sleep(for: hasWarned ? .seconds(86_400) : Self.certificateInterval)
             }
         }
     }
 
-    func warnOfCertificate(of gateway: Gateway) {
+    /// Warns if the renewal of the certificate is overdue, and returns whether it is.
+    @discardableResult
+    func warnOfCertificate(of gateway: Gateway) -> Bool {
         let now = WallClock.microseconds / 1_000_000
-        guard let expiry = gateway.certificateExpiry, expiry - now < Self.renewalSeconds else {
-            return
-        }
-        let metadata: Logger.Metadata = ["on": "\(CertificateError.day(expiry))"]
-        if expiry > now {
+        guard let identity = gateway.identity, identity.renewal <= now else { return false }
+        let metadata: Logger.Metadata = ["on": "\(CertificateError.day(identity.expiry))"]
+        if identity.expiry > now {
             logger.warning("the TLS certificate of the HTTP API expires soon", metadata: metadata)
         } else {
             logger.warning("the TLS certificate of the HTTP API has expired", metadata: metadata)
         }
+        return true
     }
 }

@@ -15,40 +15,51 @@ extension Daemon {
 
     /// Reads all settings again, and posts the result.
     func readSettings() {
-        Self.reader.async { [read, post] in post(.settingsRead(Result(catching: read))) }
+        Self.reader.async { [read, post, keyringStore] in
+            let saves: Int = keyringStore.saves
+            post(
+                .settingsRead(SettingsReading(result: Result(catching: read), keyringSaves: saves))
+            )
+        }
     }
 
     /// Applies those changes of settings that need no restart.
     ///
     /// If any setting is wrong, none is applied.
+    ///
+    /// - Returns: `false` if a setting is wrong, or the node has refused one.
     func reload(
         _ current: inout Configuration,
-        _ settings: Result<Configuration, StartFailure>,
+        _ reading: SettingsReading,
         _ node: Node,
         _ gateway: Gateway
-    ) async {
+    ) async -> Bool {
         let next: Configuration
         do {
-            next = try settings.get()
+            next = try reading.result.get()
             try check(next.tags, gateway)
             try next.checkReload(from: current)
             try apply(next, to: gateway, insteadOf: current)
         } catch {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
-            return
+            return false
         }
+        // The log and the service manager must not report a lockout before it has taken effect.
+        await gateway.turned()
         // The node can refuse its keys and tags.
         var refused: Set = ["key", "keyring", "meta"]
         // A running API goes on to speak TLS, or not to.
         if (next.tls.certificate == nil) != (current.tls.certificate == nil) {
             refused.formUnion(TLSSettings.settings.map(\.name))
         }
-        // A running node cannot stop to encrypt: that needs a restart.
-        if next.keys != current.keys, !next.keys.isEmpty, await adopt(next.keys, node) {
-            refused.subtract(["key", "keyring"])
+        let keys = await gateway.betweenKeyChanges { [current] in
+            await reloadKeys(next, insteadOf: current, readAfter: reading.keyringSaves, node)
         }
+        current.keyring = keys.formerKeyring
+        if keys.isAdopted == true { refused.subtract(["key", "keyring"]) }
         // Tags that were changed over HTTP stay, unless the configuration has other tags now.
-        if next.tags != current.tags, await adopt(next.tags, gateway) { refused.remove("meta") }
+        let hasTags: Bool? = next.tags == current.tags ? nil : await adopt(next.tags, gateway)
+        if hasTags == true { refused.remove("meta") }
         let changed = next.differences(from: current)
         let applied = changed.filter { $0.reloads && !refused.contains($0.name) }
         for setting in applied { setting.copy(next, &current) }
@@ -66,6 +77,34 @@ extension Daemon {
         if applied.contains(where: { $0.name == "http-tls-cert" }) {
             warnOfCertificate(of: gateway)
         }
+        return keys.isAdopted != false && hasTags != false
+    }
+
+    /// Gives the node the keys of the settings, if they differ from its own.
+    ///
+    /// Without a file that the node saves its keys to, the settings know nothing of a rotation.
+    /// Then only a change of the settings counts: their old key would cut the node off.
+    ///
+    /// - Returns: the keyring that the new one is to be compared with, and whether the node has
+    ///   taken the keys; `nil` if it was given none.
+    private func reloadKeys(
+        _ next: Configuration,
+        insteadOf current: Configuration,
+        readAfter saves: Int,
+        _ node: Node
+    ) async -> (formerKeyring: [[UInt8]], isAdopted: Bool?) {
+        guard let former = keyringStore.path, let path = next.keyringPath, !next.keyring.isEmpty
+        else {
+            // A running node cannot stop to encrypt: that needs a restart.
+            let isChanged: Bool = next.keys != current.keys && !next.keys.isEmpty
+            return (current.keyring, isChanged ? await adopt(next.keys, node) : nil)
+        }
+        // The node has saved its keys since the file was read: the old ones would undo that change.
+        if path == former, keyringStore.saves != saves { return (next.keyring, nil) }
+        keyringStore.use(path)
+        let live: [[UInt8]] = await node.keys()
+        if live.first == next.keys.first, Set(live) == Set(next.keys) { return (next.keyring, nil) }
+        return (live, await adopt(next.keys, node))
     }
 
     /// Refuses tags that leave no room for what the node announces in the same metadata.
@@ -127,4 +166,11 @@ extension Daemon {
     private static func list(_ settings: [Setting]) -> String {
         settings.isEmpty ? "nothing" : settings.map(\.name).joined(separator: ",")
     }
+}
+
+/// The settings as they were read for a reload.
+struct SettingsReading: Sendable {
+    let result: Result<Configuration, StartFailure>
+    /// `KeyringStore.saves` before the files were read.
+    let keyringSaves: Int
 }

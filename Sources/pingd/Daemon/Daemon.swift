@@ -28,6 +28,7 @@ struct Daemon: Sendable {
     let post: @Sendable (DaemonEvent) -> Void
     /// Called when the node has begun to listen: from now on it must leave before the program ends.
     let whenListening: @Sendable () -> Void
+    let keyringStore = KeyringStore()
 
     /// Returns after a signal or `POST /leave`, or if the node cannot start or join.
     func run() async -> Result<ExitStatus, StartFailure> {
@@ -173,14 +174,8 @@ struct Daemon: Sendable {
         hooks.journal = journal
         hooks.whenLeft = { [post] in post(.left) }
         if let path = configuration.keyringPath {
-            hooks.saveKeys = { keys in
-                do throws(SettingError) {
-                    try KeyringFile.write(keys, path: path)
-                    return nil
-                } catch {
-                    return error.sentence
-                }
-            }
+            keyringStore.use(path)
+            hooks.saveKeys = keyringStore.save
         }
         return hooks
     }
@@ -220,7 +215,7 @@ struct Daemon: Sendable {
         }
         // With `--join-once` the node is ready when it has joined.
         if !configuration.joinOnce { supervisor.ready(status(of: node)) }
-        var (current, reloads) = (configuration, 0)
+        var (current, reloads) = (configuration, ReloadQueue())
         for await event in events {
             switch event {
             case .stop(let signal):
@@ -229,15 +224,19 @@ struct Daemon: Sendable {
             case .left:
                 logger.info("leaving", metadata: ["asked-by": "HTTP"])
                 return .done
-            case .reload:
+            case .reload(let request):
                 supervisor.reloading()
-                reloads += 1
-                if reloads == 1 { readSettings() }
-            case .settingsRead(let settings):
-                await reload(&current, settings, node, gateway)
-                // A SIGHUP that came meanwhile may be about a file that had been read already.
-                reloads = min(reloads - 1, 1)
-                if reloads > 0 { readSettings() } else { supervisor.ready(status(of: node)) }
+                if reloads.add(request) { readSettings() }
+            case .settingsRead(let reading):
+                let isReloaded: Bool = await reload(&current, reading, node, gateway)
+                let requests: [ReloadRequest] = reloads.finish()
+                let note: String = isReloaded ? "" : "; the reload failed, see the log"
+                if reloads.isIdle {
+                    supervisor.ready(status(of: node) + note)
+                } else {
+                    readSettings()
+                }
+                for request in requests { request.answer(isReloaded: isReloaded) }
             case .joinEnded(let report):
                 logFailures(of: report)
                 if report.contacted == 0 { return .nobodyReached }
@@ -293,10 +292,10 @@ enum DaemonEvent: Sendable {
     case stop(signal: Int32)
     /// `POST /leave` was answered, and the node has left the cluster.
     case left
-    /// SIGHUP.
-    case reload
+    /// SIGHUP, with the request of a sender that waits for the result.
+    case reload(ReloadRequest?)
     /// The files were read again after SIGHUP.
-    case settingsRead(Result<Configuration, StartFailure>)
+    case settingsRead(SettingsReading)
     /// `--join-once` has tried every address.
     case joinEnded(JoinReport)
 }

@@ -89,7 +89,7 @@ extension StartFailure {
 /// The exit codes of pingd; those from 64 on are those of sysexits(3).
 enum ExitStatus: Int32 {
     case done = 0
-    /// With `--join-once`, no node could be reached.
+    /// With `--join-once`, no node could be reached; with `--reload`, the node did not answer.
     case nobodyReached = 1
     /// A flag is wrong.
     case usage = 64
@@ -104,7 +104,7 @@ extension ExitStatus {
     static let help = """
         EXIT CODES
           0    left the cluster and stopped, after SIGTERM, SIGINT or POST /leave
-          1    --join-once, and no node answered
+          1    --join-once or --reload, and no node answered
           64   a flag is wrong
           71   the system has no descriptors, memory, threads or disk space left
           78   a setting cannot work: a wrong value, a file, a port that is in use

@@ -30,10 +30,10 @@ enum ProcessSignals {
     }
 
     /// Waits for the next signal.
-    static func next() -> Int32 {
+    static func next() -> siginfo_t {
         var signals = steering
-        var signal: Int32 = 0
-        while sigwait(&signals, &signal) != 0 {}
+        var signal = siginfo_t()
+        while sigwaitinfo(&signals, &signal) < 0 {}
         return signal
     }
 
@@ -98,11 +98,12 @@ final class ProgramEvents: Sendable {
     /// delay a signal.
     func receiveSignals() -> Never {
         while true {
-            let signal = ProcessSignals.next()
+            let details = ProcessSignals.next()
+            let signal: Int32 = details.si_signo
             // Within the lock, so that no node starts to listen while the program ends.
             phase.withLock { phase in
                 switch phase.receive(signal) {
-                case .reload: post(.reload)
+                case .reload: post(.reload(ReloadRequest(details)))
                 case .leave: post(.stop(signal: signal))
                 case .end(let exitCode): _exit(exitCode)
                 }

@@ -76,7 +76,6 @@ import Testing
                 "copies-lane-timed-out": 20,
             ]
             (node.openDescriptors, node.maximumDescriptors) = (500, 1_024)
-            node.certificateTime = .seconds(15 * 86_400)
             node.stored = .init(behind: [("billing", 50_000)])
         }
         #expect(codes == [])

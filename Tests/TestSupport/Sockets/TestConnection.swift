@@ -47,7 +47,7 @@ package final class TestConnection: @unchecked Sendable {
     }
 
     /// The common name of the server's certificate.
-    package var serverName: String? { tls?.peerName }
+    package var serverName: String? { tls?.peerNames.last }
 
     // MARK: - Writing
 

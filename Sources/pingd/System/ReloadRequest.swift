@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import Terminal
+
+/// A SIGHUP whose sender waits for the result: `pingd --reload PID`.
+///
+/// A service manager takes the exit code of its reload command for the result (systemd.service(5)).
+/// The request and its answer are signals with a value (sigqueue(3)), so they need neither a file
+/// nor a token.
+struct ReloadRequest: Equatable, Sendable {
+    /// The signal of the answer, which a process that does not wait for it ignores.
+    private static let answerSignal: Int32 = SIGURG
+    /// The values of the signals.
+    private static let (asking, reloaded, failed): (Int32, Int32, Int32) = (0x7069_6E67, 1, 2)
+    /// The `si_code` of a signal that has a value.
+    private static let queued = Int32(SI_QUEUE)
+    private static let patienceSeconds: Int = 30
+
+    /// The process that waits.
+    let sender: pid_t
+
+    func answer(isReloaded: Bool) {
+        let value = sigval(sival_int: isReloaded ? Self.reloaded : Self.failed)
+        _ = sigqueue(sender, Self.answerSignal, value)
+    }
+
+    /// Has the pingd with this process id reload, and waits for the result.
+    ///
+    /// Call this before a second thread starts, which could take the answer.
+    static func send(to process: pid_t) throws(StartFailure) {
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        sigaddset(&signals, answerSignal)
+        pthread_sigmask(SIG_BLOCK, &signals, nil)
+        guard sigqueue(process, SIGHUP, sigval(sival_int: asking)) == 0 else {
+            throw StartFailure(
+                sentence: "cannot signal process \(process): \(SystemText.of(errno)); give the id "
+                    + "of a pingd of this user (--reload)",
+                exitStatus: .nobodyReached
+            )
+        }
+        let end = ContinuousClock.now + .seconds(patienceSeconds)
+        while ContinuousClock.now < end {
+            var info = siginfo_t()
+            var second = timespec(tv_sec: 1, tv_nsec: 0)
+            guard sigtimedwait(&signals, &info, &second) == answerSignal, info.si_code == queued,
+                info._sifields._rt.si_pid == process
+            else { continue }
+            guard info._sifields._rt.si_sigval.sival_int != reloaded else { return }
+            throw .configuration("the reload failed; see the node's log for the reason")
+        }
+        throw StartFailure(
+            sentence: "process \(process) has not answered within \(patienceSeconds) s; see its "
+                + "log for the result",
+            exitStatus: .nobodyReached
+        )
+    }
+}
+
+extension ReloadRequest {
+    /// `nil` for a signal whose sender does not wait.
+    init?(_ signal: siginfo_t) {
+        let details = signal._sifields._rt
+        guard signal.si_code == Self.queued, details.si_sigval.sival_int == Self.asking,
+            details.si_pid > 0
+        else { return nil }
+        sender = details.si_pid
+    }
+}
+
+/// The reloads that were asked for and are not done.
+///
+/// A SIGHUP during a reload may be about a file that has been read already. So all of those get one
+/// more reload, and its result.
+struct ReloadQueue {
+    /// Most senders that wait for one reload; further ones get no answer.
+    private static let senderLimit: Int = 64
+
+    /// The requests of the reload in progress; `nil` if there is no such reload.
+    private var current: [ReloadRequest]?
+    private var following: [ReloadRequest]?
+
+    var isIdle: Bool { current == nil }
+
+    /// Adds a SIGHUP, and returns whether its reload begins now.
+    mutating func add(_ request: ReloadRequest?) -> Bool {
+        let requests: [ReloadRequest] = request.map { [$0] } ?? []
+        guard !isIdle else {
+            current = requests
+            return true
+        }
+        following = Array(((following ?? []) + requests).prefix(Self.senderLimit))
+        return false
+    }
+
+    /// Ends the reload in progress, and returns its requests; the next begins unless `isIdle`.
+    mutating func finish() -> [ReloadRequest] {
+        defer { (current, following) = (following, nil) }
+        return current ?? []
+    }
+}
