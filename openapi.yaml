@@ -41,6 +41,8 @@ info:
     - Every path needs the permission `read`, `send` or `operate`. Without it, a request gets 403
       `not-permitted`. `--http-allow` limits all clients. A line in `--http-token-file`, or the name
       in a client certificate, limits one of them.
+    - If a reload takes away what an open request needs, a long poll gets the 401, 403 or 421 of a
+      new request. The connection of any other request closes.
   license:
     name: Apache-2.0
     identifier: Apache-2.0
@@ -1513,6 +1515,10 @@ paths:
         the member's own `/self`, without `permissions`. The application beside the member serves
         all other methods with `/rpc/next`. The method name `reply` is not possible.
 
+        Methods that begin with `pingd.` are reserved for nodes, and get 403 `not-permitted`. Only
+        `pingd.read` and `pingd.view` are open, with the permission `read`, and `pingd.forget` and
+        `pingd.keys`, with `operate`.
+
         `timeout` covers the whole call. If the client disconnects, the call is cancelled. A call is
         sent once. After `deadline`, `call-lost` or `node-unresponsive`, it may have been carried
         out or not.
@@ -2047,7 +2053,7 @@ paths:
         passed on unchanged.
 
         - Headers of a single connection are removed. `Via`, `Forwarded` and `X-Forwarded-…` are
-          added.
+          added; those of a client at a public address are removed first.
         - Redirects and cookies in the response lead back through the proxy.
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
         - `Authorization` is removed if this gateway uses tokens.
