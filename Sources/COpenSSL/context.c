@@ -85,8 +85,9 @@ static copenssl_flaw trust(SSL_CTX *context, copenssl_text authorities, int is_s
     BIO *texts = reader(authorities);
     if (texts == NULL) return COPENSSL_NO_AUTHORITY;
     // Otherwise an intermediate authority counts only with its root, which vouches for others too.
-    libcrypto.X509_STORE_set_flags(libssl.SSL_CTX_get_cert_store(context),
-                                   X509_V_FLAG_PARTIAL_CHAIN);
+    // On the store, the flag would also shorten the chain that a server builds for itself from it.
+    libcrypto.X509_VERIFY_PARAM_set_flags(libssl.SSL_CTX_get0_param(context),
+                                          X509_V_FLAG_PARTIAL_CHAIN);
     int count = 0;
     for (X509 *authority; (authority = next_certificate(texts)) != NULL; count++) {
         // Refused only without memory; one that is there already counts as added.

@@ -78,8 +78,8 @@
     F(X509_OBJECT_get0_X509) \
     F(X509_STORE_add_cert) \
     F(X509_STORE_get0_objects) \
-    F(X509_STORE_set_flags) \
     F(X509_VERIFY_PARAM_set1_ip_asc) \
+    F(X509_VERIFY_PARAM_set_flags) \
     F(X509_add_ext) \
     F(X509_check_private_key) \
     F(X509_digest) \
@@ -106,6 +106,7 @@
     F(SSL_CTX_ctrl) \
     F(SSL_CTX_free) \
     F(SSL_CTX_get0_certificate) \
+    F(SSL_CTX_get0_param) \
     F(SSL_CTX_get_cert_store) \
     F(SSL_CTX_get_ciphers) \
     F(SSL_CTX_new) \

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import HTTP1
+import HTTPServer
 import Synchronization
 import TLS
 import TestSupport
@@ -134,6 +136,19 @@ import Testing
             try await reload(served) { $0.limits.bodyBytes = 1_024 }
             #expect(try closes())
         }
+    }
+
+    @Test func `a member's read is refused if the permission goes while it waits`() async {
+        let isAllowed = Watched(true)
+        var router = Router()
+        router.admission = { _ in isAllowed.value ? nil : Response(.forbidden) }
+        router.on(.get, "/members", for: .read) { _, _ in
+            .parked(deadline: .seconds(60)) { _ in
+                isAllowed.update { $0 = false }
+                return Response()
+            }
+        }
+        #expect(await router.respond(toGet: "/members", within: .seconds(60)).status == .forbidden)
     }
 
     // MARK: Certificates

@@ -165,6 +165,19 @@ import Testing
         }
     }
 
+    @Test func `a handshake that began before a new authority is judged by it`() async throws {
+        try await withSecureServer { server, trust in
+            let socket = try TestSocket(to: server.boundAddress)
+            try eventually { server.statistics.connectionsOpen == 1 }
+            server.replaceIdentity(with: try TestCertificates.identity(asksForCertificates: true))
+            server.readmit()
+            await server.turned()
+            let tls = try trust.connect(over: socket)
+            try await isEmpty(server)
+            withExtendedLifetime((tls, socket)) {}
+        }
+    }
+
     @Test func `a client without the certificate that the server wants gets no response`()
         async throws
     {
