@@ -1071,7 +1071,8 @@ paths:
         restore it, save it as `journal.sqlite` in an empty data directory and start a node there.
         This needs the permission `operate`, because the backup contains every message.
 
-        A node makes one backup at a time, and needs as much free disk space as its data takes.
+        A node makes one backup at a time, and needs as much free disk space as its data takes,
+        plus 8 to 64 MiB.
         `Content-Length` tells whether the copy is complete. The backup is cancelled after an hour,
         or if too much is written meanwhile.
       tags: [node]

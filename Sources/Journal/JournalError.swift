@@ -20,6 +20,8 @@ package enum JournalError: Error, Equatable, Sendable {
     case cannotOpen(file: String, String)
     /// The disk is full.
     case diskFull(file: String)
+    /// The disk has fewer free bytes than a backup needs.
+    case noRoomForBackup(directory: String, needed: Int, free: Int)
     /// The database has reached `JournalLimits.fileBytes`.
     case limitReached(file: String, bytes: Int)
     /// The file, or its disk, is read-only.
@@ -50,7 +52,7 @@ package enum JournalError: Error, Equatable, Sendable {
     package var canGoOn: Bool {
         switch self {
         case .diskFull, .limitReached, .readOnly, .inputOutput, .busy, .logBlocked, .misplaced,
-            .interrupted, .queueFull, .tooLarge, .refused:
+            .interrupted, .queueFull, .tooLarge, .refused, .noRoomForBackup:
             true
         case .directory, .inUse, .newer, .foreign, .corrupt, .cannotOpen, .closed, .system: false
         }
@@ -78,6 +80,9 @@ extension JournalError: CustomStringConvertible {
         case .cannotOpen(let file, let words):
             "\(file) cannot be opened (\(words)); let this user read and write it"
         case .diskFull(let file): "the disk of \(file) is full; free some space"
+        case .noRoomForBackup(let directory, let needed, let free):
+            "a backup needs \((needed - 1) >> 20 + 1) MiB on the disk of \(directory), which has "
+                + "\(free >> 20) MiB; free some space"
         case .limitReached(let file, let bytes):
             "\(file) has reached its limit of \(bytes) bytes; wait until its messages are "
                 + "delivered or expire"

@@ -68,4 +68,9 @@ package struct JournalLimits: Equatable, Sendable {
     package var lockWait = Duration.seconds(1)
 
     package init() {}
+
+    /// Free bytes that a backup needs: for its copy, and for the log, which grows meanwhile.
+    ///
+    /// The log gets room for one transaction, and more for a larger copy, which takes longer.
+    func backupRoom(forDataBytes bytes: Int) -> Int { bytes + min(logBytes, batchBytes + bytes) }
 }

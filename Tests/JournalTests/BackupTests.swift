@@ -98,6 +98,14 @@ struct BackupTests {
         await journal.close()
     }
 
+    @Test func `a backup needs room for its copy, and 8 to 64 MiB for the log`() {
+        let limits = JournalLimits()
+        #expect(limits.backupRoom(forDataBytes: 1 << 20) == 10 << 20)
+        #expect(limits.backupRoom(forDataBytes: 1_000 << 20) == 1_064 << 20)
+        let error = JournalError.noRoomForBackup(directory: "d", needed: 9 << 20 + 1, free: 3 << 20)
+        #expect("\(error)".contains("needs 10 MiB") && "\(error)".contains("has 3 MiB"))
+    }
+
     @Test func `a copy that a crash has left is removed at the next start`() async throws {
         try await folder.once { _ in }
         let copy = folder.data + "/backup.sqlite"

@@ -130,13 +130,17 @@ final class BackupFile {
         guard number >= 0 else { throw JournalFile.error(creating: copy, .last) }
         file = Descriptor(adopting: number)
         defer { Self.removeLeftover(in: directory) }
+        var shortage: JournalError?
         do throws(StorageFailure) {
             let wait = Int32(clamping: Int(limits.lockWait / .milliseconds(1)))
             let connection = try Connection(path: path, busyMilliseconds: wait)
             defer { connection.close() }
             connection.obey(interruption)
             let pages = try connection.row("PRAGMA page_count")?.count(0) ?? 0
-            guard Self.freeBytes(in: directory) > pages * 4_096 + limits.logBytes else {
+            let needed = limits.backupRoom(forDataBytes: pages * 4_096)
+            let free = Self.freeBytes(in: directory)
+            guard free >= needed else {
+                shortage = .noRoomForBackup(directory: directory, needed: needed, free: free)
                 throw StorageFailure(code: 13, words: "no room for a copy")
             }
             // The copy is of no use after a power cut.
@@ -144,7 +148,7 @@ final class BackupFile {
             guard !interruption.isOver else { throw StorageFailure(code: 9, words: "interrupted") }
             try connection.run("VACUUM INTO ?", [.text(copy)])
         } catch {
-            throw error.error(file: copy, limit: nil)
+            throw shortage ?? error.error(file: copy, limit: nil)
         }
         byteCount = Int(lseek(number, 0, SEEK_END))
     }
