@@ -51,6 +51,7 @@ let core: [Target] = [
 
 let cLibraries: [Target] = [
     module("CLinux"),
+    module("CWatchdog"),
     // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
     module("COpenSSL", "CLinux"),
     // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
@@ -101,7 +102,8 @@ let programs: [Target] = [
     .executableTarget(
         name: "pingctl",
         dependencies: [
-            "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", argumentParser,
+            "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
+            argumentParser,
         ]
     ),
     program("pingsim", "Simulation", argumentParser),

@@ -45,7 +45,7 @@ import Testing
         ],
         "pingctl": [
             "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",
-            "FoundationEssentials", "Glibc",
+            "CWatchdog", "FoundationEssentials", "Glibc",
         ],
         "pingsim": ["Simulation", "ArgumentParser", "Glibc"],
         "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],

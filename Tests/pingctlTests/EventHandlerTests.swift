@@ -179,6 +179,30 @@ import Testing
         #expect(kept == "{\"node\":\"\(server.url)\",\"last\":42}\n")
     }
 
+    @Test(arguments: [SIGKILL, SIGHUP, SIGTERM])
+    func `a command and its children do not outlive pingctl`(signal: Int32) throws {
+        let server = try server(.held(Answer.stream([Self.opening, Self.frame(42, "web3")])))
+        let script = "cat >/dev/null; tail -f /dev/null & echo $! $PINGCTL_EVENT_NAME.; wait"
+        let running = try TestProgram("pingctl").start(
+            ["events", "--url", server.url, "--", "sh", "-c", script],
+            environment: [
+                "PATH": "/usr/bin:/bin", "HOME": try TemporaryFolder().path,
+                "PINGCTL_EVENT_NAME": "of-another-event",
+            ]
+        )
+        let words = try #require(running.output.wait(for: "\n")).split(separator: " ")
+        #expect(words.last == ".\n")
+        // The first SIGTERM lets the command go on.
+        try eventually("the end of pingctl") {
+            running.send(signal: signal)
+            return running.hasEnded
+        }
+        try eventually("the end of the command's child") {
+            let status = try? String(contentsOfFile: "/proc/\(words[0])/stat", encoding: .utf8)
+            return status?.contains(") Z ") ?? true
+        }
+    }
+
     @Test func `events that are lost are said, and are none for the command`() throws {
         let folder = try TemporaryFolder()
         let gap = "event: gap\nid: 44\ndata: {\"reason\":\"forgotten\",\"first\":3,\"last\":9}\n\n"

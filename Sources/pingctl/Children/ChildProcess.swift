@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CWatchdog
 import Glibc
 
 /// A process with non-blocking pipes for its input and its output.
 ///
 /// It has a process group of its own, which Ctrl-C on the terminal does not reach and `end` ends as
-/// a whole. `deinit` ends it too.
+/// a whole. `deinit` ends it too, and a watchdog does if a signal or `exit` skips `deinit`.
 final class ChildProcess {
     struct SpawnError: Error { let errno: Int32 }
 
@@ -54,6 +55,8 @@ final class ChildProcess {
         input bytes: [UInt8],
         outputLimitBytes: Int?
     ) throws(SpawnError) {
+        let code = cwatchdog_start()
+        guard code == 0 else { throw SpawnError(errno: code) }
         var ends: [(read: Int32, write: Int32)] = []
         defer { for end in ends.flatMap({ [$0.read, $0.write] }) where end >= 0 { close(end) } }
         for _ in 0..<3 {
@@ -62,6 +65,7 @@ final class ChildProcess {
             ends.append((pair[0], pair[1]))
         }
         identifier = try Self.spawn(words, variables, ends[0].read, ends[1].write, ends[2].write)
+        cwatchdog_add(identifier)
         Orphans.spare(identifier)
         for own in [ends[0].write, ends[1].read, ends[2].read] {
             _ = fcntl(own, F_SETFL, O_NONBLOCK)
@@ -80,6 +84,7 @@ final class ChildProcess {
         errors.close()
         guard ending == nil else { return }
         end()
+        cwatchdog_remove(identifier)
         var status: Int32 = 0
         waitpid(identifier, &status, 0)
         Orphans.reap(after: identifier)
@@ -100,6 +105,7 @@ final class ChildProcess {
         var status: Int32 = 0
         // Asked before the last read, so that no output is left behind.
         if ending == nil, waitpid(identifier, &status, WNOHANG) == identifier {
+            cwatchdog_remove(identifier)
             let signal = status & 0x7F
             ending = signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
             Orphans.reap(after: identifier)
@@ -155,6 +161,14 @@ final class ChildProcess {
         return bytes
     }
 
+    /// Writes a variable for the environment, with U+FFFD in place of NUL.
+    ///
+    /// A NUL would end the value, and so turn one member's name into another's.
+    static func entry(_ name: String, _ value: String) -> String {
+        let scalars = value.unicodeScalars.map { $0 == "\0" ? "\u{FFFD}" : $0 }
+        return name + "=" + String(String.UnicodeScalarView(scalars))
+    }
+
     private static func spawn(
         _ words: [String],
         _ variables: [String: String],
@@ -186,7 +200,7 @@ final class ChildProcess {
         posix_spawnattr_setflags(&attributes, Int16(flags))
         var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         var environment: [UnsafeMutablePointer<CChar>?] =
-            variables.map { strdup("\($0.key)=\($0.value)") } + [nil]
+            variables.map { strdup(entry($0.key, $0.value)) } + [nil]
         defer { for text in arguments + environment { free(text) } }
         var identifier: pid_t = 0
         let code = posix_spawnp(

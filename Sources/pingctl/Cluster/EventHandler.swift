@@ -158,7 +158,9 @@ struct EventHandler {
     /// Runs the command until it succeeds, at most as often as it may fail.
     private func handle(_ event: StreamEvent) throws(PingctlError) -> Result {
         let attempts = options.attempts ?? Self.usualAttempts
-        let variables = session.environment.merging(EventVariables.all(of: event, client)) { $1 }
+        // A pingctl that a handler has started must not pass on the variables of that event.
+        let inherited = session.environment.filter { !$0.key.hasPrefix("PINGCTL_EVENT_") }
+        let variables = inherited.merging(EventVariables.all(of: event, client)) { $1 }
         var pause = Self.firstPause
         for attempt in 1...attempts {
             guard let reason = try run(event, variables, attempt: attempt) else { return .handled }
