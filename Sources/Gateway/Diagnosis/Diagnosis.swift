@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import Memberlist
 
 /// Why a member is in trouble, and what to do, in words.
@@ -126,7 +127,9 @@ extension MemberCause {
                 + "reach\(example)."
         case .selfImpaired: return "Check the CPU time and the memory of this machine."
         case .reportedByOthers:
-            let witness = observations.witnesses.first.map { "pingctl status --node \($0), or " }
+            let witness = observations.witnesses.first.map { name in
+                "pingctl status \(ShellWord.option("--node", name)), or "
+            }
             return "To see the cause, run \(witness ?? "")pingctl doctor."
         }
     }

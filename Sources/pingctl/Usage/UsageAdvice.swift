@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import GatewayAPI
 
 /// What is wrong with a command line, and what to type instead.
 struct UsageAdvice: Equatable {
@@ -208,17 +209,5 @@ private struct OptionRepair {
             return
         }
         line += option == "--text" ? OptionSynonyms.content([value]) : [option, value]
-    }
-}
-
-/// A word of a command line.
-enum ShellWord {
-    /// The word as a shell reads it: in quotation marks if it has other characters than names.
-    static func quoted(_ word: String) -> String {
-        let isPlain = word.utf8.allSatisfy { $0.isLetterOrDigit || "._-@%+/:=,".utf8.contains($0) }
-        guard !isPlain || word.isEmpty else { return word }
-        return "'"
-            + word.split(separator: "'", omittingEmptySubsequences: false)
-            .joined(separator: #"'\''"#) + "'"
     }
 }
