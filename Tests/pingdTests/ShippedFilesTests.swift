@@ -38,6 +38,15 @@ import Testing
         #expect(sections.last?.contains { $0.hasPrefix("RestartPreventExitStatus=") } == false)
     }
 
+    @Test func `the unit lets the service read the boot id and replace its keyring`() throws {
+        let lines = try Self.lines(of: "pingd.service")
+        #expect(!lines.contains { $0.hasPrefix("ProcSubset=") })
+        // A credential is read-only.
+        #expect(!lines.contains { $0.contains("LoadCredential=keyring") })
+        #expect(lines.contains("StateDirectory=pingd"))
+        #expect(lines.contains("EnvironmentFile=-/etc/pingd/pingd.env"))
+    }
+
     @Test func `the file of settings changes nothing until it is changed`() throws {
         let shipped = try Self.check(["--config", Self.settings, "--name", "n"])
         #expect(shipped.status == 0, "\(shipped.errors)")

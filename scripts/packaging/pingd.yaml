@@ -18,5 +18,8 @@
 
 # To use TLS there, set http-tls-cert to a file with the certificate and its key.
 
+# To encrypt gossip, write PINGD_KEY=… into /etc/pingd/pingd.env, with mode 0600, and set keyring to
+# /var/lib/pingd/keyring. The service can replace its keys only in that folder.
+
 # Keep messages and members over a restart. systemd makes this folder for the service.
 #data-dir: /var/lib/pingd
