@@ -17,8 +17,8 @@ package struct ClusterService: Sendable {
         }
     }
 
-    /// Bytes of a cluster's name; a label has room for no more.
-    package static let nameBytes = 57
+    /// Bytes of a cluster's name, so that a member's label still fits before the service.
+    package static let nameBytes = 172
     /// Members that one message can name.
     private static let memberLimit = 64
     /// For how many seconds others may keep a record (RFC 6762 §10).
@@ -32,10 +32,15 @@ package struct ClusterService: Sendable {
 
     let name: DNSName
 
-    /// `nil` if the name is empty, too long, or has a full stop, which would end the label.
+    /// `nil` if the name is too long, or a part of it between full stops is empty or too long.
+    ///
+    /// A full stop ends a label, as it does for Serf.
     package init?(cluster: String) {
-        guard !cluster.utf8.contains(UInt8(ascii: ".")), !cluster.isEmpty,
-            let name = DNSName(["_serf_" + cluster, "_tcp", "local"])
+        let parts = ("_serf_" + cluster).utf8
+            .split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        guard (1...Self.nameBytes).contains(cluster.utf8.count),
+            let name = DNSName(parts + ["_tcp", "local"])
         else { return nil }
         self.name = name
     }

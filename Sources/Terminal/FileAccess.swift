@@ -50,3 +50,24 @@ package struct FileAccess: Equatable, Sendable {
         }
     }
 }
+
+/// What a file has beside its mode and its content (xattr(7)).
+package enum ExtendedAttributes {
+    /// The most that Linux allows for the list of names, and for a value.
+    private static let limitBytes = 65_536
+    /// The others describe the former content, such as its signature.
+    private static let kept = ["user.", "system.posix_acl_access", "security.selinux"]
+
+    /// Gives a new file the attributes of the one that it will replace, as far as that is allowed.
+    package static func copy(from path: String, to descriptor: Int32) {
+        var names = [CChar](repeating: 0, count: limitBytes)
+        var value = [UInt8](repeating: 0, count: limitBytes)
+        let length = listxattr(path, &names, limitBytes)
+        for bytes in names.prefix(max(0, length)).split(separator: 0) {
+            let name = String(decoding: bytes.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+            guard kept.contains(where: name.hasPrefix) else { continue }
+            let count = getxattr(path, name, &value, limitBytes)
+            if count >= 0 { _ = fsetxattr(descriptor, name, value, count, 0) }
+        }
+    }
+}

@@ -50,7 +50,7 @@ package struct YAMLReader: ~Copyable {
             case YAML_STREAM_END_EVENT: return root
             case YAML_DOCUMENT_START_EVENT:
                 guard root == nil else {
-                    throw YAMLError(line: event.line, problem: "but found another document")
+                    throw YAMLError(line: event.line, problem: YAMLError.secondDocument)
                 }
                 root = try node(try next(), depth: 0)
             default: break
@@ -141,6 +141,9 @@ package struct YAMLReader: ~Copyable {
 
 /// Why a text is not a YAML document that `YAMLReader` accepts.
 package struct YAMLError: Error, Equatable {
+    /// The problem of a text that is valid YAML, but more than one document.
+    package static let secondDocument = "a second document begins here"
+
     /// Counted from 1; `nil` if memory ran out.
     package var line: Int?
     package var problem: String

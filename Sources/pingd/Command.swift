@@ -27,12 +27,15 @@ enum Invocation {
                 self = .answer(PingdCommand.fullMessage(for: error))
                 return
             }
-            throw StartFailure(sentence: Self.sentence(error), exitStatus: .usage)
+            throw StartFailure(sentence: Self.sentence(error, arguments), exitStatus: .usage)
         }
     }
 
     /// The parser's message, in the form of a `StartFailure`.
-    private static func sentence(_ error: any Error) -> String {
+    private static func sentence(_ error: any Error, _ arguments: [String]) -> String {
+        if let advice = SerfSetting.advice(onArguments: arguments) {
+            return advice + " (see pingd --help)"
+        }
         var words = Substring(PingdCommand.message(for: error))
         while words.hasSuffix(".") { words.removeLast() }
         return words.prefix(1).lowercased() + words.dropFirst() + " (see pingd --help)"
@@ -51,9 +54,10 @@ struct PingdCommand: ParsableCommand {
             Every flag is also an environment variable (PINGD_HTTP_HOST for --http-host; lists are \
             separated by commas) and a key of the same name in the YAML file of --config. Flags \
             override variables, variables override the file. An empty variable is ignored, unless \
-            it lists what is permitted. JOIN_ADDR is the same as PINGD_JOIN.
+            it lists what is permitted. JOIN_ADDR is the same as PINGD_JOIN. Times are written \
+            like 500ms, 1h30m or 3d, and sizes like 65536 or 64MiB.
 
-            pingd logs to standard error, and prints the messages of the ping/pong demo to \
+            pingd logs to standard error, and prints the messages of the demo (--ping) to \
             standard output. SIGTERM or SIGINT leaves the cluster and stops; a second one stops at \
             once. SIGHUP reloads the file: log level, keys, tags, and the HTTP API's \
             certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
@@ -63,8 +67,8 @@ struct PingdCommand: ParsableCommand {
 
             EXAMPLES
               pingd --name node1
-              pingd --name node2 --bind :7947 --http :8947 --join localhost --ping 3s
-              pingd --config /etc/pingd.yaml --meta zone=1a
+              pingd --name node2 --bind :7947 --http :8947 --join localhost:7946 --ping 3s
+              pingd --config /etc/pingd/pingd.yaml --meta zone=1a
 
             \(ExitStatus.help)
             """,
@@ -75,16 +79,16 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var identity: Flags<IdentitySettings>
     @OptionGroup(title: "Cluster") var cluster: Flags<ClusterSettings>
     @OptionGroup(title: "Cluster") var history: Flags<HistorySettings>
-    @OptionGroup(title: "Protocol") var gossip: Flags<ProtocolSettings>
-    @OptionGroup(title: "Tuning (defaults from the profile)") var tuning: Flags<TuningSettings>
     @OptionGroup(title: "Messages") var messages: Flags<MessageSettings>
     @OptionGroup(title: "Journal") var journal: Flags<JournalSettings>
     @OptionGroup(title: "HTTP API") var http: Flags<HTTPSettings>
     @OptionGroup(title: "HTTP API") var tls: Flags<TLSSettings>
-    @OptionGroup(title: "HTTP limits") var limits: Flags<HTTPLimitSettings>
     @OptionGroup(title: "Proxy") var proxy: Flags<ApplicationSettings>
     @OptionGroup(title: "Configuration and log") var source: SourceOptions
     @OptionGroup(title: "Configuration and log") var log: Flags<LogSettings>
+    @OptionGroup(title: "Protocol") var gossip: Flags<ProtocolSettings>
+    @OptionGroup(title: "HTTP limits") var limits: Flags<HTTPLimitSettings>
+    @OptionGroup(title: "Tuning (defaults from the profile)") var tuning: Flags<TuningSettings>
 
     /// The texts of the flags that were given, by the setting's name.
     var texts: [String: [String]] {

@@ -25,6 +25,29 @@ struct DiscoveryTests {
         try nodes[2].sees(alive: "three")
     }
 
+    @Test func `nodes find each other behind firewalls that open only the listed ports`() throws {
+        let network = try PartedNetwork(west: 2, east: 0)
+        var nodes: [NodeProcess] = []
+        for (name, host) in zip(["one", "two"], network.west) {
+            try network.refuseArrivals(at: host, "ipproto udp dport 32768-60999")
+            nodes.append(try NodeProcess.local(name, ["--discover", "a.b"], at: host, port: 7946))
+        }
+        for node in nodes { try node.sees(alive: "one", "two") }
+    }
+
+    @Test func `a node listens on more interfaces than one socket can join`() throws {
+        let host = try PartedNetwork(west: 1, east: 0).west[0]
+        let ip = TestProgram(installed: "ip").at(host)
+        let bridges = (1...21).map { number in
+            "link add b\(number) up type bridge\naddress add 10.78.\(number).1/24 dev b\(number)\n"
+        }
+        #expect(try ip.run(["-batch", "-"], input: bridges.joined()).status == 0)
+        _ = try TestProgram("pingd").at(host).start(["--name", "one", "--discover", "demo"])
+        try eventually("the group of multicast DNS on the last interface") {
+            try ip.run(["maddress", "show", "dev", "b21"]).output.contains("224.0.0.251")
+        }
+    }
+
     @Test func `nodes find each other by IPv6 alone`() throws {
         var hosts = try PartedNetwork(west: 2, east: 0).west
         for number in hosts.indices {

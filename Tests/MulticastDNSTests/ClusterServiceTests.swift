@@ -108,7 +108,22 @@ import Testing
         #expect(instance.labels[0] == Array(String(repeating: "é", count: 31).utf8))
     }
 
-    @Test(arguments: ["", "a.b", String(repeating: "a", count: 58)])
+    @Test func `a full stop in the name ends a label, and the longest name can be answered`() throws
+    {
+        #expect(try service("a.b").name == DNSName(["_serf_a", "b", "_tcp", "local"]))
+        let longest = try service(String(repeating: "aaa.", count: 42) + "aaaa")
+        let response = try #require(
+            longest.response(
+                to: DNSMessage(longest.question),
+                of: Self.own,
+                called: String(repeating: "n", count: 63),
+                isLegacy: true
+            )
+        )
+        #expect(longest.members(in: try DNSMessage(response.encoded)) == [Self.own])
+    }
+
+    @Test(arguments: ["", "a..b", "a.", String(repeating: "a", count: 58)])
     func `a name that is no label is refused`(cluster: String) {
         #expect(ClusterService(cluster: cluster) == nil)
     }

@@ -52,7 +52,8 @@ import Testing
         let below = range.lowerBound == 0 ? [] : ["\(range.lowerBound - 1)"]
         for value in below + ["\(range.upperBound + 1)", "many", "1e3", "5s"] {
             let words = "is not valid; use a number from \(range.lowerBound) to \(range.upperBound)"
-            try expectRefusal(of: value, for: name, words)
+            let isSize = ["line", "bytes", "body"].contains(where: name.hasSuffix)
+            try expectRefusal(of: value, for: name, words + (isSize ? ", or a size like 4KiB" : ""))
         }
     }
 

@@ -56,12 +56,13 @@ import Testing
             "--join: \":1\" is not a node to join; write it like host, host:7946 or [::1]:7946"
         ),
         (
-            ["--discover", "a.b"],
-            "--discover: \"a.b\" has a full stop; use a name without one"
+            ["--discover", "a..b"],
+            "--discover: \"a..b\" is not valid; use 1 to 57 bytes, or a domain like "
+                + "test.example.org"
         ),
         (
-            ["--discover", String(repeating: "x", count: 58)],
-            "--discover: is 58 bytes long; the limit is 57"
+            ["--discover", String(repeating: "x", count: 173)],
+            "--discover: is 173 bytes long; the limit is 172"
         ),
         (["--join-once"], "--join-once: there is no node to join; give an address with --join"),
         (
@@ -70,14 +71,15 @@ import Testing
         ),
         (["--ping", "0s"], "--ping: \"0s\" is out of range; use 1ms to 24h"),
         (["--ping", "25h"], "--ping: \"25h\" is out of range; use 1ms to 24h"),
-        (["--profile", "LAN"], "--profile: \"LAN\" is unknown; use lan, wan, local"),
+        (["--profile", "man"], "--profile: \"man\" is unknown; use lan, wan, local"),
         (
             ["--inbox-messages", "0"],
             "--inbox-messages: \"0\" is not valid; use a number from 1 to 1000000"
         ),
         (
             ["--inbox-bytes", "1023"],
-            "--inbox-bytes: \"1023\" is not valid; use a number from 1024 to 68719476736"
+            "--inbox-bytes: \"1023\" is not valid; use a number from 1024 to 68719476736, "
+                + "or a size like 4KiB"
         ),
         (["--http-threads", "0"], "--http-threads: \"0\" is not valid; use a number from 1 to 64"),
         (
@@ -169,7 +171,7 @@ import Testing
         ("name: a\nname: b", "FILE:2: not valid YAML: given twice: name"),
         ("name: \"a", "FILE:1: not valid YAML: found unexpected end of stream"),
         ("name: a\nbind\nhttp: b", "FILE:2: not valid YAML: could not find expected ':'"),
-        ("name: a\n--- \nname: b", "FILE:2: not valid YAML: but found another document"),
+        ("name: a\n--- \nname: b", "FILE:2: a second document begins here; remove the line ---"),
         ("name: *b", "FILE:1: not valid YAML: aliases (*name) are not read here"),
         ("meta: &a {b: c}\njoin: *a", "FILE:2: not valid YAML: aliases (*name) are not read here"),
         ("name: a\nlabel: \u{1}", "FILE:2: not valid YAML: control characters are not allowed"),

@@ -60,11 +60,11 @@ import Testing
             (["--http-tls-cert", empty.path], "--http-tls-cert: \(empty.path) has no certificate"),
             (
                 ["--http-tls-cert", server.path, "--http-tls-key", other.path],
-                "--http-tls-cert: the key in \(other.path) does not belong to"
+                "--http-tls-key: the key in \(other.path) does not belong to"
             ),
             (
                 ["--http-tls-cert", server.path, "--http-tls-client-ca", empty.path],
-                "--http-tls-cert: \(empty.path) has no certificate of an authority"
+                "--http-tls-client-ca: \(empty.path) has no certificate of an authority"
             ),
             (
                 ["--upstream", "https://localhost", "--upstream-ca", empty.path],

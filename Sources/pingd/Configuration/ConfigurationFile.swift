@@ -23,16 +23,11 @@ struct ConfigurationFile {
         guard case .mapping(let pairs) = root.content else {
             throw .configuration("\(path):1: expected lines like \"name: node1\"")
         }
+        try Self.refuseUnknownKeys(pairs.map(\.key), path)
         for (key, value) in pairs {
             let name = key.text ?? ""
             let place = "\(path):\(key.line)"
-            guard let setting = Setting.named(name) else {
-                let help = Setting.nearest(to: name).map { "did you mean \"\($0)\"?" }
-                throw .configuration(
-                    "\(place): unknown key \"\(PrintableText.escaping(name))\"; "
-                        + (help ?? "see pingd --help")
-                )
-            }
+            guard let setting = Setting.named(name) else { continue }
             guard let texts = Self.texts(value, for: setting) else {
                 let shape = setting.form == .list ? "one value or a list of values" : "one value"
                 throw .configuration(
@@ -44,6 +39,20 @@ struct ConfigurationFile {
             let origin = Origin.line(key.line, file: path, name)
             entries[name] = GivenSettings.Entry(texts: texts, origin: origin)
         }
+    }
+
+    /// Names the first key that is no setting; in a file of Serf, all of Serf's keys at once.
+    private static func refuseUnknownKeys(_ keys: [YAMLNode], _ path: String) throws(StartFailure) {
+        let unknown = keys.filter { Setting.named($0.text ?? "") == nil }
+        guard let first = unknown.first else { return }
+        let name = first.text ?? ""
+        let help =
+            SerfSetting.advice(onKeys: unknown.compactMap(\.text))
+            ?? Setting.nearest(to: name).map { "did you mean \"\($0)\"?" }
+        throw .configuration(
+            "\(path):\(first.line): unknown key \"\(PrintableText.escaping(name))\"; "
+                + (help ?? "see pingd --help")
+        )
     }
 
     private static func text(_ path: String) throws(StartFailure) -> String {
@@ -76,6 +85,9 @@ struct ConfigurationFile {
         } catch {
             let place = path + (error.line.map { ":\($0)" } ?? "")
             let problem = PrintableText.escaping(error.problem)
+            guard error.problem != YAMLError.secondDocument else {
+                throw .configuration("\(place): \(problem); remove the line ---")
+            }
             let hint = error.line.map { Self.hint(text, line: $0) } ?? ""
             throw .configuration("\(place): not valid YAML: \(problem)\(hint)")
         }
@@ -112,7 +124,7 @@ extension ConfigurationFile {
     /// A tag's value and a path may have commas in them, so those are split only if each part is a
     /// tag or a path.
     private static func items(_ text: String, of setting: Setting) -> [String] {
-        let items = text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)
+        let items = text.parts(between: ",").map(\.trimmed)
         let isList =
             switch setting.name {
             case "meta": items.allSatisfy { $0.contains("=") }

@@ -17,10 +17,11 @@ enum HTTPSettings: SettingGroup {
         Setting("http-token-file", \.httpTokens, .optional(.value("file", TokenFile.read)))
             .reloadable
             .help(
-                "File of API tokens, one per line. Every request must present one. To "
+                "File of API tokens, one per line. Requests must present one, except for "
+                    + "/healthz and /readyz. To "
                     + "limit a token, list its permissions after it: TOKEN read,send. Lines "
-                    + "that begin with # are comments. Required unless the API "
-                    + "listens on loopback only."
+                    + "that begin with # are comments. Beyond loopback, the API requires this "
+                    + "or --http-tls-client-ca."
             ),
         Setting("http-allow", \.gateway.allowed, permissions).reloadable.permitting
             .help(
@@ -114,15 +115,15 @@ enum HTTPLimitSettings: SettingGroup {
                 "Responses that may wait for a slow client before its next request is "
                     + "read. (default: 128)"
             ),
-        Setting("http-max-request-line", \.gateway.limits.requestLineBytes, .number(64...1_048_576))
+        Setting("http-max-request-line", \.gateway.limits.requestLineBytes, .size(64...1_048_576))
             .reloadable
             .help("Longest request line, in bytes; then 414. (default: 8192)"),
         Setting("http-max-fields", \.gateway.limits.fields, .number(8...10_000)).reloadable
             .help("Headers in a request; then 431. (default: 100)"),
-        Setting("http-max-header-bytes", \.gateway.limits.headerBytes, .number(256...1_048_576))
+        Setting("http-max-header-bytes", \.gateway.limits.headerBytes, .size(256...1_048_576))
             .reloadable
             .help("Bytes of all headers together; then 431. (default: 16384)"),
-        Setting("http-max-body", \.gateway.limits.bodyBytes, .number(1_024...67_108_864)).reloadable
+        Setting("http-max-body", \.gateway.limits.bodyBytes, .size(1_024...67_108_864)).reloadable
             .help("Largest body, in bytes; then 413. (default: 1048576)"),
     ]
 }
@@ -206,7 +207,8 @@ enum MessageSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("ping", \.pingPong.interval, .optional(.time(intervals, "interval")))
             .help(
-                "Send a ping of the ping/pong demo to all other members this often: 500ms, 3s, 2m."
+                "A demo: send a message ping to all other members this often, like 3s. pingd "
+                    + "nodes answer with pong, and print both."
             ),
         Setting("no-pong", \.pingPong.answers, .off)
             .help("Do not answer the demo's pings."),
@@ -214,7 +216,7 @@ enum MessageSettings: SettingGroup {
             .help(
                 "Messages that GET /messages keeps; the oldest are removed first. (default: 10000)"
             ),
-        Setting("inbox-bytes", \.inboxBytes, .number(1_024...64 << 30))
+        Setting("inbox-bytes", \.inboxBytes, .size(1_024...64 << 30))
             .help("Bytes of all those messages together. (default: 67108864)"),
     ]
 
@@ -261,7 +263,9 @@ enum LogSettings: SettingGroup {
     ]
 
     private static func level(_ text: String) throws(SettingError) -> Logger.Level {
-        guard let level = Logger.Level(rawValue: text == "warn" ? "warning" : text) else {
+        // Serf's words for two of the levels.
+        let word = ["warn": "warning", "err": "error"][text.lowercased()] ?? text.lowercased()
+        guard let level = Logger.Level(rawValue: word) else {
             throw .notAChoice(text, of: Logger.Level.self)
         }
         return level

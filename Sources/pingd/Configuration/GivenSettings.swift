@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Terminal
+
 /// The settings that were given: flags beat variables, and variables beat the file.
 struct GivenSettings: Sendable {
     /// What was given for one setting, and where.
@@ -39,7 +41,7 @@ struct GivenSettings: Sendable {
             if let texts = flags[name], !texts.isEmpty {
                 entries[name] = Entry(texts: texts, origin: .flag(name))
             } else if let text = environment[setting.variable] {
-                let items = text.split(separator: ",", omittingEmptySubsequences: false)
+                let items = text.parts(between: ",")
                 entries[name] = Entry(
                     texts: setting.form == .list ? items.map(\.trimmed) : [text],
                     origin: .variable(setting.variable)

@@ -19,7 +19,8 @@ enum IdentitySettings: SettingGroup {
         Setting("join", \.node.join, .list("addr", JoinText.addresses))
             .help(
                 "Gossip address of a node to join, like 10.0.0.1 or seed.example:7946; "
-                    + "repeatable, or separated by commas. Retried until one answers."
+                    + "repeatable, or separated by commas. Without a port, that of --bind is used. "
+                    + "Retried until one answers."
             ),
         Setting("join-once", \.joinOnce, .on)
             .help("Try to join once, and exit with 1 if no node answers."),
@@ -33,7 +34,9 @@ enum IdentitySettings: SettingGroup {
     private static func cluster(_ text: String) throws(SettingError) -> String {
         let name = try PlainText.line(text, limitBytes: ClusterService.nameBytes)
         guard ClusterService(cluster: name) != nil else {
-            throw SettingError("\(text.quoted) has a full stop; use a name without one")
+            throw SettingError(
+                "\(text.quoted) is not valid; use 1 to 57 bytes, or a domain like test.example.org"
+            )
         }
         return name
     }
@@ -174,18 +177,19 @@ enum TuningSettings: SettingGroup {
         Setting("dead-node-reclaim-time", \.node.deadNodeReclaimTime, .time).ofProfile
             .help(
                 "How long after its death a member's name can be taken over from another "
-                    + "address; 0s: never. (default: 0s)"
+                    + "address without a check. With 0s, the member must have been dead for 5s, "
+                    + "and its old address must not answer. (default: 0s)"
             ),
         Setting("reconnect-timeout", \.node.reconnectTimeout, .time).ofProfile
             .help(
                 "How long this node tries to reach a dead member again; 0s: not at all. "
                     + "(default: 24h)"
             ),
-        Setting("udp-buffer-size", \.node.udpBufferSize, .count).ofProfile
+        Setting("udp-buffer-size", \.node.udpBufferSize, .size()).ofProfile
             .help("Largest UDP packet, in bytes. (default: 1400)"),
-        Setting("receive-buffer-bytes", \.node.receiveBufferBytes, .count).ofProfile
+        Setting("receive-buffer-bytes", \.node.receiveBufferBytes, .size()).ofProfile
             .help("Size of the socket's receive buffer, in bytes. (default: 2097152)"),
-        Setting("send-buffer-bytes", \.node.sendBufferBytes, .optional(.count)).ofProfile
+        Setting("send-buffer-bytes", \.node.sendBufferBytes, .optional(.size())).ofProfile
             .help("Size of the socket's send buffer, in bytes. (default: the system's)"),
     ]
 

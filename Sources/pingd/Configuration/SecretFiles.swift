@@ -2,6 +2,7 @@
 
 import FoundationEssentials
 import Gateway
+import GatewayAPI
 import Glibc
 import JSONText
 import Terminal
@@ -24,7 +25,8 @@ enum KeyringFile {
         let file = try readSecrets(path, limitBytes: limitBytes)
         guard file.access.isPrivate else {
             throw SettingError(
-                "every user of this machine may use \(path); change that with: chmod 600 \(path)",
+                "every user of this machine may use \(path); change that with: chmod 600 "
+                    + ShellWord.quoted(path),
                 ofTarget: true
             )
         }
@@ -176,7 +178,8 @@ enum TokenFile {
         }
         guard !tokens.isEmpty else {
             throw SettingError(
-                "\(path) has no token; make one with: head -c 32 /dev/urandom | base64 > \(path)",
+                "\(path) has no token; make one with: head -c 32 /dev/urandom | base64 > "
+                    + ShellWord.quoted(path),
                 ofTarget: true
             )
         }

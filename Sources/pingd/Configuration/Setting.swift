@@ -218,6 +218,18 @@ extension SettingKind where Value: FixedWidthInteger {
         }
     }
 
+    /// Bytes, as a number or with a unit.
+    static func size(_ range: ClosedRange<Int> = 0...Int.max) -> Self {
+        value("n") { text throws(SettingError) in
+            guard let bytes = TypedSize.read(text), range.contains(bytes) else {
+                let bounds = "a number from \(range.lowerBound) to \(range.upperBound)"
+                let bytes = range.upperBound == .max ? "a number of bytes" : bounds
+                throw SettingError("\(text.quoted) is not valid; use \(bytes), or a size like 4KiB")
+            }
+            return Value(clamping: bytes)
+        }
+    }
+
     /// A number whose bounds the node checks.
     static var count: Self {
         value("n") { text throws(SettingError) in
@@ -237,7 +249,7 @@ extension SettingKind<Duration> {
         value(
             name,
             { text throws(SettingError) in
-                guard let duration = Duration(text: text) else {
+                guard let duration = TypedDuration.read(text) else {
                     throw SettingError(
                         "\(text.quoted) is not a duration; write one like 500ms, 3s, 2m or 1h"
                     )
@@ -260,7 +272,7 @@ extension SettingKind where Value: RawRepresentable<String> & CaseIterable & Sen
         value(
             name,
             { text throws(SettingError) in
-                guard let value = Value(rawValue: text) else {
+                guard let value = Value(rawValue: text.lowercased()) else {
                     throw .notAChoice(text, of: Value.self)
                 }
                 return value

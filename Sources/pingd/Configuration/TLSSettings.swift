@@ -36,12 +36,19 @@ extension CertificateFile {
     /// Room for all authorities that a system trusts.
     private static let limitBytes = 1 << 20
 
+    /// Removes the indentation of PEM, which a copy out of YAML has and OpenSSL refuses.
+    static func unindented(_ bytes: [UInt8]) -> [UInt8] {
+        guard bytes.firstRange(of: "-----BEGIN ".utf8) != nil else { return bytes }
+        let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
+        return Array(lines.map { $0.drop { $0 == 0x20 || $0 == 0x09 } }.joined(separator: [0x0A]))
+    }
+
     fileprivate static func read(path: String) throws(SettingError) -> CertificateFile {
         do {
             let file = try InputFile.readWithAccess(path, limitBytes: limitBytes)
             return CertificateFile(
                 path: path,
-                text: SavedText.utf8(file.bytes),
+                text: unindented(SavedText.utf8(file.bytes)),
                 isOpenToAll: file.access.isOpenToAll
             )
         } catch {
@@ -66,6 +73,20 @@ struct TLSFiles {
 
     /// The file that has the private key.
     var secret: CertificateFile? { key ?? certificate }
+
+    /// The setting whose file an error is about.
+    func setting(blamedBy error: CertificateError) -> String {
+        let path: String?
+        switch error {
+        case .noAuthority: return "http-tls-client-ca"
+        case .noKey(let file), .encryptedKey(let file), .otherKey(let file, _),
+            .brokenCertificate(let file), .binary(let file, _), .pkcs12(let file):
+            path = file
+        default: path = nil
+        }
+        guard let path, path != certificate?.path else { return "http-tls-cert" }
+        return path == key?.path ? "http-tls-key" : "http-tls-client-ca"
+    }
 }
 
 extension Configuration {
@@ -82,7 +103,7 @@ extension Configuration {
             do throws(CertificateError) {
                 gateway.identity = try ServerIdentity(files, at: Self.now)
             } catch {
-                throw refusal(error, of: "http-tls-cert")
+                throw refusal(error, of: tls.setting(blamedBy: error))
             }
         } else if tls.key != nil || tls.clientAuthorities != nil {
             throw StartFailure(

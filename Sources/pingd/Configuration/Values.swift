@@ -4,6 +4,7 @@ import FoundationEssentials
 import Gateway
 import Glibc
 import JSONText
+import Terminal
 
 /// An IP address and a port, as flags and files write them.
 struct AddressText: Equatable, Sendable {
@@ -212,7 +213,7 @@ enum JoinText {
 
     /// Splits lists with commas, and refuses what cannot be an address.
     static func addresses(_ texts: [String]) throws(SettingError) -> [String] {
-        let parts = texts.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+        let parts = texts.flatMap { $0.parts(between: ",") }
         return try parts.map { part throws(SettingError) in try address(part.trimmed) }
     }
 
@@ -251,17 +252,17 @@ enum PlainText {
     /// Splits lists with commas, and removes the white space around the items.
     static func items(_ texts: [String]) throws(SettingError) -> [String] {
         let items = texts.flatMap { text in
-            text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)
+            text.parts(between: ",").map(\.trimmed)
         }
         guard !items.contains("") else { throw .empty }
         return items
     }
 }
 
-extension Substring {
+extension StringProtocol {
     /// The text without white space at its ends.
     var trimmed: String {
-        var text = drop(while: \.isWhitespace)
+        var text = Substring(self).drop(while: \.isWhitespace)
         while text.last?.isWhitespace == true { text.removeLast() }
         return String(text)
     }
@@ -271,7 +272,7 @@ extension Permission {
     /// Reads lists of permissions with commas.
     static func read(_ texts: [String]) throws(SettingError) -> Set<Permission> {
         let permissions = try PlainText.items(texts).map { name throws(SettingError) in
-            guard let permission = Permission(rawValue: name) else {
+            guard let permission = Permission(rawValue: name.lowercased()) else {
                 throw SettingError.notAChoice(name, of: Permission.self)
             }
             return permission
@@ -292,14 +293,14 @@ enum TagText {
         guard !pairs.isEmpty else { return [] }
         var tags: [String: String] = [:]
         for pair in pairs {
-            guard let equals = pair.firstIndex(of: "="), equals != pair.startIndex else {
+            let parts = pair.parts(between: "=", atMost: 2)
+            guard parts.count == 2, !parts[0].isEmpty else {
                 throw SettingError("\(pair.quoted) is not a tag; write KEY=VALUE")
             }
-            let key = String(pair[..<equals])
+            let (key, value) = (parts[0], parts[1])
             guard key != reservedKey else {
                 throw SettingError("the tag \(key.quoted) is pingd's own; choose another")
             }
-            let value = String(pair[pair.index(after: equals)...])
             guard tags.updateValue(value, forKey: key) == nil else {
                 throw SettingError("the tag \(key.quoted) is given twice; remove one")
             }

@@ -65,6 +65,11 @@ private final class SearchLoop {
     private var sockets: [LinkFamily: LinkSockets] = [:]
     private var pause = firstPause
     private var answered = (second: Int64(0), count: 0)
+    private var memberships = MulticastMemberships()
+    /// Whether another member has answered the last question at the port that it came from.
+    private var hearsAnswers = true
+    /// When an answer was last sent to everybody.
+    private var announced: [LinkFamily: Instant] = [:]
 
     init(
         for subject: NeighbourSearch.Subject,
@@ -79,18 +84,25 @@ private final class SearchLoop {
     /// Asks on every interface who is there, and does it again after a pause.
     ///
     /// Interfaces that have come meanwhile are included.
+    ///
+    /// A firewall does not take an answer to a multicast question for a reply, and drops it. So a
+    /// node that hears none also asks from the port of multicast DNS, whose answers go to the group
+    /// (RFC 6762 §6).
     func ask() {
         let links = subject.links
         if links.isEmpty { hear(.failed(.addressNotAvailable)) }
+        let (question, joined) = (subject.service.question, MulticastMemberships())
         for link in links {
             do throws(Errno) {
                 let sockets = try sockets(for: link.family)
-                try sockets.answering.socket.join(link.group, at: link.address)
-                try sockets.asking.send(subject.service.question, to: link)
+                try joined.join(link.group, at: link.address)
+                if !hearsAnswers { try sockets.answering.send(question, to: link) }
+                try sockets.asking.send(question, to: link)
             } catch {
                 hear(.failed(error))
             }
         }
+        (memberships, hearsAnswers) = (joined, false)
         loop.schedule(at: loop.now + pause) { [weak self] in self?.ask() }
         pause = min(pause * 2, Self.longestPause)
     }
@@ -101,27 +113,39 @@ private final class SearchLoop {
         let asking = try DatagramSocket(bindingTo: family.anyPort)
         let new = LinkSockets(
             asking: try PacketReceiver(asking, on: loop) { [weak self] bytes, _ in
-                self?.takeAnswer(bytes)
+                guard let self, let message = try? DNSMessage(bytes) else { return }
+                if takeAnswer(message) { hearsAnswers = true }
             },
             answering: try PacketReceiver(answering, on: loop) { [weak self] in
-                self?.answer($0, from: $1, family)
+                self?.receive($0, from: $1, family)
             }
         )
         sockets[family] = new
         return new
     }
 
-    private func takeAnswer(_ bytes: [UInt8]) {
-        guard let message = try? DNSMessage(bytes) else { return }
-        for member in subject.service.members(in: message) {
+    /// Reports the members that a message names; returns whether another node is among them.
+    private func takeAnswer(_ message: DNSMessage) -> Bool {
+        let members = subject.service.members(in: message)
+        for member in members {
             if let address = SocketAddress(member) { hear(.found(address)) }
+        }
+        return members.contains { $0 != subject.member }
+    }
+
+    /// Takes what was sent to the group: a question, or the answer to any node's question.
+    private func receive(_ bytes: [UInt8], from source: SocketAddress, _ family: LinkFamily) {
+        guard family.isNeighbour(source), let message = try? DNSMessage(bytes) else { return }
+        if !message.isResponse {
+            answer(message, from: source, family)
+        } else if source.port == LinkFamily.port {
+            _ = takeAnswer(message)
         }
     }
 
-    private func answer(_ bytes: [UInt8], from source: SocketAddress, _ family: LinkFamily) {
+    private func answer(_ query: DNSMessage, from source: SocketAddress, _ family: LinkFamily) {
         let isLegacy = source.port != LinkFamily.port
-        guard family.isNeighbour(source), let answering = sockets[family]?.answering,
-            let query = try? DNSMessage(bytes),
+        guard let answering = sockets[family]?.answering,
             let response = subject.service.response(
                 to: query,
                 of: subject.member,
@@ -136,6 +160,9 @@ private final class SearchLoop {
             try? answering.send(packet, to: source)
             return
         }
+        // One answer serves all that ask within a second (RFC 6762 §6).
+        if let last = announced[family], loop.now < last + .seconds(1) { return }
+        announced[family] = loop.now
         for link in subject.links where link.family == family {
             try? answering.send(packet, to: link)
         }
@@ -206,7 +233,7 @@ private struct LinkSockets {
     /// Its port is its own: at the port of multicast DNS, another program could get the answers
     /// (RFC 6762 §5.1, §15.1). `serf agent` asks in the same way.
     let asking: PacketReceiver
-    /// Receives the questions of others, and sends the answers.
+    /// Receives what is sent to the group, and sends the answers.
     let answering: PacketReceiver
 }
 
