@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import Terminal
 
 /// A subcommand that answers with an exit code.
 protocol GatewayCommand: ParsableCommand {
@@ -63,13 +64,13 @@ struct CommandContext {
         case (.ndjson, nil): write(json: JSONElements.compact(json))
         case (.ndjson, let key?):
             let elements = JSONElements.elements(of: key, in: json) ?? []
-            console.write(elements.flatMap { $0 + [UInt8(ascii: "\n")] })
+            console.write(json: elements.flatMap { $0 + [UInt8(ascii: "\n")] })
         }
     }
 
-    /// Writes a body exactly as it came, and ends the line if the server did not.
+    /// Writes a body of JSON, and ends the line if the server did not.
     func write(json bytes: [UInt8]) {
-        console.write(bytes.last == UInt8(ascii: "\n") ? bytes : bytes + [UInt8(ascii: "\n")])
+        console.write(json: bytes.last == 0x0A ? bytes : bytes + [0x0A])
     }
 }
 
@@ -134,8 +135,13 @@ enum DurationText {
     static func zeroOrMore(_ text: String) throws -> Duration { try read(text, least: .zero) }
 
     private static func read(_ text: String, least: Duration) throws -> Duration {
-        guard let duration = Duration(text: text), duration >= least else {
-            throw ValidationError("write a duration like 500ms, 10s or 2m")
+        guard let duration = TypedDuration.read(text) else {
+            throw ValidationError("write a duration like 500ms, 10s or 1h30m")
+        }
+        guard (least...Duration.longestText).contains(duration) else {
+            throw ValidationError(
+                "use a duration from \(least.text) to \(Duration.longestText.text)"
+            )
         }
         return duration
     }

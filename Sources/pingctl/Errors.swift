@@ -25,6 +25,11 @@ enum PingctlError: Error, Equatable {
     case unwritableFile(path: String, errno: Int32)
     /// A folder or a device, where a file is to be written.
     case notAFile(path: String)
+    /// A file that is to be read or changed as text.
+    case notUTF8(path: String)
+    case invalidTemplate(source: String, reason: String)
+    /// The node has not found its cluster, so that its list would empty a file.
+    case membersUnknown(node: String)
     /// A context cannot be kept: neither HOME nor XDG_CONFIG_HOME is set.
     case homeless
     /// A member that does not say where its own API is.
@@ -64,10 +69,14 @@ extension PingctlError {
     /// The only place where a failure becomes an exit code.
     var exitStatus: ExitStatus {
         switch self {
+        case .unwritableFile(_, let errno) where [ENOSPC, EDQUOT, EFBIG, EIO].contains(errno):
+            .outputLost
+        case .membersUnknown: .tryAgain
         case .invalidURL, .unreadableFile, .fileTooLarge, .invalidToken, .unconfirmed, .invalidKey,
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
             .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
-            .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed:
+            .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
+            .notUTF8, .invalidTemplate:
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
@@ -97,7 +106,7 @@ extension PingctlError {
     private static func exitStatus(of error: TransferError) -> ExitStatus {
         switch error {
         case .unknownHost, .connectionFailed, .connectionTimedOut, .notHTTP, .answerTooLarge,
-            .untrusted, .notTLS, .proxyFailed, .proxyRefused, .other:
+            .untrusted, .notTLS, .proxyFailed, .proxyRefused, .authorityUnusable, .other:
             .unreachable
         case .certificateUnusable: .usage
         case .certificateRefused: .notAllowed
@@ -155,6 +164,11 @@ extension PingctlError {
             "cannot write \(path): \(SystemText.of(errno)); \(Self.step(forFile: errno))"
         case .notAFile(let path):
             "cannot write \(path): it is not a regular file; name another file"
+        case .notUTF8(let path): "\(path) is not UTF-8; save the file in UTF-8"
+        case .invalidTemplate(let source, let reason): "\(source): \(reason)"
+        case .membersUnknown(let node):
+            "\(node) has not found its cluster yet, so nothing was written; try again, or see "
+                + "pingctl status"
         case .homeless:
             "the folder for contexts is unknown; set HOME or XDG_CONFIG_HOME"
         case .noAPI(let member):
@@ -164,7 +178,7 @@ extension PingctlError {
                 + "right address with another --url"
         case .wantsToken(let member, let server):
             "the API of \(member) requires a token, which pingctl sends only to nodes that you "
-                + "name; add --url \(server)"
+                + "name; add \(ShellWord.option("--url", "\(server)"))"
         case .unrunnableCommand(let name):
             "\"\(name)\" is not a program in PATH; check its name, or write its path"
         case .takenField(let name):
@@ -258,6 +272,9 @@ extension PingctlError {
         case .certificateUnusable:
             "cannot use your certificate or its key; both must be PEM files, and the key not "
                 + "encrypted (--client-cert, --client-key)"
+        case .authorityUnusable:
+            "cannot read the file of the CA; it must be PEM in UTF-8, without spaces before its "
+                + "lines (--cacert, or the variables CURL_CA_BUNDLE and SSL_CERT_FILE)"
         case .certificateRefused:
             "\(server) requires a client certificate that it trusts; pass yours with --client-cert"
         case .notTLS:

@@ -97,13 +97,12 @@ struct PingctlCommand: ParsableCommand {
                     DoctorCommand.self, EventsCommand.self, WaitCommand.self, JoinCommand.self,
                     LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
                     RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
-                    ReceiptCommand.self,
                 ]
             ),
             CommandGroup(
                 name: "Messages",
                 subcommands: [
-                    SendCommand.self, BroadcastCommand.self, EventCommand.self,
+                    SendCommand.self, ReceiptCommand.self, BroadcastCommand.self, EventCommand.self,
                     MessagesCommand.self, ConsumeCommand.self, ConsumersCommand.self,
                     RPCCommand.self, QueryCommand.self, ProxyCommand.self, BenchCommand.self,
                 ]

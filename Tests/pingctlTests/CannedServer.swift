@@ -137,7 +137,7 @@ enum Samples {
 
     static func members(_ members: [String], version: UInt64 = 17) -> String {
         """
-        {"self":"node1", "version":\(version),
+        {"self":"node1", "version":\(version), "complete":true,
          "counts":{"alive":2,"suspect":0,"dead":0,"left":0},
          "members":[\(members.joined(separator: ",\n  "))]}
         """

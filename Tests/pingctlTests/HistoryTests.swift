@@ -77,7 +77,7 @@ import Testing
         #expect(try run(words, server).status == 0)
         let target = "/history?member=web%203&since=168h&types=member-dead%2Cmember-leave&limit=5"
         #expect(server.requests[0].hasPrefix("GET \(target) HTTP/1.1"))
-        #expect(HistoryCommand.inHours("1h") == "1h" && HistoryCommand.inHours("xd") == "xd")
+        #expect(["1h", "1h30m", "xd"].map(HistoryCommand.inOneUnit) == ["1h", "90m", "xd"])
     }
 
     @Test func `a member is shown in full, with its cause and what led to it`() throws {

@@ -65,6 +65,7 @@ import Testing
         let names = [
             "web1", "web-2.example", "localhost", "a.localhost", "LOCALHOST", "web 3", "web3#",
             "10.0.0.1", "-a", "a..b", "web_4", String(repeating: "a", count: 64), "ip6-localhost",
+            "localhost.localdomain", "localhost6.localdomain6", "ip6-allnodes",
         ]
         let text = MemberLines.hosts.text(for: try members(names.map { Samples.member($0) }))
         #expect(text.text == "127.0.0.1 web1\n127.0.0.1 web-2.example\n127.0.0.1 web_4\n")
@@ -89,7 +90,120 @@ import Testing
         #expect(outcome.errors.contains(reason), "\(outcome.errors)")
     }
 
+    @Test func `a template with CRLF repeats only the lines with a placeholder`() throws {
+        let lines = try MemberLines(template: "web {\r\n {{name}}\u{301};\r\n}\r\n")
+        let text = lines.text(for: try members([Samples.member("a"), Samples.member("b")])).text
+        #expect(text == "web {\r\n a\u{301};\r\n b\u{301};\r\n}\r\n")
+    }
+
+    @Test func `a template comes from the file after @, unless it has a placeholder`() throws {
+        let file = try TemporaryFolder().write("\u{FEFF}{{name}}\n", to: "template")
+        let list = try members([Samples.member("a")])
+        for (argument, text) in [("@" + file, "a\n"), ("@host {{name}}", "@host a\n")] {
+            let lines = try MemberFormat(argument: "template=" + argument)?.lines()
+            #expect(lines?.text(for: list).text == text)
+        }
+        #expect(throws: PingctlError.unreadableFile(path: file + "x", errno: ENOENT)) {
+            try MemberFormat(argument: "template=@\(file)x")?.lines()
+        }
+    }
+
+    /// `<` and `>` stand for the marks.
+    @Test(arguments: [
+        ("", "<\nnew\n>\n"), ("a\r\n<\r\nold\r\n>\r\nb\r\n", "a\r\n<\r\nnew\r\n>\r\nb\r\n"),
+        ("a\r\n", "a\r\n<\r\nnew\r\n>\r\n"), ("\u{FEFF}< \nold\n>", "\u{FEFF}<\nnew\n>\n"),
+        ("a\n<\r\nold\r\n>\r\nb\n<\nold\n>\n", "a\nb\n<\nnew\n>\n"),
+        ("<\nmine\n<\nold\n>\n", "<\nmine\n<\nnew\n>\n"),
+    ])
+    func `a hosts file has one block, whatever ends its lines`(before: String, after: String) {
+        func bytes(_ text: String) -> [UInt8] {
+            let marks = ["<": "# BEGIN pingctl members", ">": "# END pingctl members"]
+            return text.unicodeScalars.flatMap { (marks[String($0)] ?? String($0)).utf8 }
+        }
+        #expect(HostsBlock.put("new\n", into: bytes(before)) == bytes(after))
+    }
+
+    // MARK: A node that has not found its cluster
+
+    private static func list(_ names: [String], complete: Bool?) -> CannedServer.Answer {
+        let field = complete.map { "\"complete\":\($0)," } ?? ""
+        let body = Samples.members(names.map { Samples.member($0) })
+        return .json(body.replacingOccurrences(of: "\"complete\":true,", with: field))
+    }
+
+    private static func unready(_ reason: String) -> CannedServer.Answer {
+        .json(#"{"status":"unavailable","reason":"\#(reason)"}"#, status: "503 Unavailable")
+    }
+
+    @Test(arguments: [false, nil])
+    func `a list that is not complete is shown with a warning, and not written`(
+        complete: Bool?
+    ) throws {
+        let server = try CannedServer { _, request in
+            request.hasPrefix("GET /readyz")
+                ? Self.unready("The node has not reached another member of the cluster yet.")
+                : Self.list(["a"], complete: complete)
+        }
+        let file = try TemporaryFolder().write("old\n", to: "members")
+        let outcome = try run(["-o", "hosts", "--file", file, "--", "echo", "run"], server)
+        #expect(outcome.status == 75 && outcome.output == "", "\(outcome)")
+        #expect(try String(contentsOfFile: file, encoding: .utf8) == "old\n")
+        let shown = try run(["-o", "name"], server)
+        #expect(shown.status == 0 && shown.output == "a\n")
+        #expect(shown.errors.contains("node1 has not found its cluster"))
+    }
+
+    @Test func `an older node is asked for its members after it is known to have joined`() throws {
+        let answers = [
+            Self.list([], complete: nil), Self.unready("Messages cannot be stored."),
+            Self.list(["a"], complete: nil),
+        ]
+        let server = try CannedServer { count in answers[min(count, 2)] }
+        #expect(try run(["-o", "template={{name}}"], server).output == "a\n")
+    }
+
+    @Test func `--watch waits for a complete list, and says so once`() throws {
+        let answers = [
+            Self.list([], complete: false), Self.list([], complete: false),
+            Self.list(["a"], complete: true), .problem(401, "unauthorized", detail: "who?"),
+        ]
+        let server = try CannedServer { count in answers[min(count, 3)] }
+        let outcome = try run(["-o", "template={{name}}", "--watch", "--", "wc", "-l"], server)
+        #expect(outcome.output == "1\n")
+        #expect(outcome.errors.ranges(of: "has not found its cluster").count == 1)
+        #expect(!server.requests[2].contains("after="))
+    }
+
     // MARK: The file
+
+    @Test func `a command that has failed is run by the next pingctl, until it succeeds`() throws {
+        let folder = try TemporaryFolder()
+        let server = try CannedServer(.json(Samples.twoMembers))
+        let words = ["-o", "hosts", "--file", folder.path + "/hosts", "--"]
+        #expect(try run(words + ["false"], server).status == 1)
+        #expect(try run(words + ["echo", "run"], server).output == "run\n")
+        #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["hosts"])
+    }
+
+    @Test(.enabled(if: TestRun.hasNamespaces, "needs root"), .whenAsked, arguments: ["rw", "ro"])
+    func `a file that is a mount is overwritten, also in a read-only folder`(mode: String) throws {
+        let (outside, inside) = (try TemporaryFolder(), try TemporaryFolder())
+        let hosts = try outside.write("127.0.0.1 localhost\n", to: "hosts")
+        let mount = try inside.write("", to: "hosts")
+        let server = try CannedServer(.json(Samples.twoMembers))
+        let script = """
+            mount --bind -o \(mode) \(inside.path) \(inside.path) &&
+            mount --bind \(hosts) \(mount) &&
+            exec "$0" members --url \(server.url) -o hosts --file \(mount)
+            """
+        let outcome = try TestProgram(installed: "unshare").run(
+            ["--mount", "sh", "-c", script, try TestProgram("pingctl").path],
+            environment: ["PATH": TestProgram.searchPath]
+        )
+        #expect(outcome.status == 0, "\(outcome.errors)")
+        let text = try String(contentsOfFile: hosts, encoding: .utf8)
+        #expect(text.hasPrefix("127.0.0.1 localhost\n") && text.contains(" node2\n"))
+    }
 
     @Test func `lines are printed, for members that are there`() throws {
         let server = try CannedServer(.json(Samples.twoMembers))

@@ -113,13 +113,15 @@ import Testing
         .bookmarkInUse(path: "x"), .noBookmark, .certificateExists(path: "x"),
         .certificateFailed("x"), .foreignAnswer(status: 200, server),
         .foreignAnswer(status: 401, server), .foreignAnswer(status: 407, server),
+        .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
+        .membersUnknown(node: "x"),
     ]
     private static let losses: [TransferError] = [
         .unknownHost, .connectionFailed(errno: 111), .connectionTimedOut, .proxyFailed("p"),
         .proxyRefused("p", status: 403), .proxyRefused("p", status: 407), .answerTimedOut,
         .connectionLost, .noResponse, .silent(.seconds(1)), .answerTooLarge(limitBytes: 1 << 20),
         .untrusted, .certificateUnusable, .certificateRefused, .notTLS, .notHTTP,
-        .other("x"),
+        .authorityUnusable, .other("x"),
     ]
 
     @Test func `every failure of pingctl has its next step behind a semicolon`() {

@@ -245,9 +245,9 @@ private struct AnswerFollower {
         outcome.answers += 1
         guard session.format == .table else { return }
         let name = PrintableText.escaping(answer.from)
-        var text = answer.text ?? "base64 " + (answer.base64 ?? "")
-        if text.hasSuffix("\n") { text.removeLast() }
-        for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
+        var lines = (answer.text ?? "base64 " + (answer.base64 ?? "")).textLines
+        if lines.count > 1, lines.last == "" { lines.removeLast() }
+        for line in lines {
             session.console.write(foreign: Array("\(name): \(line)\n".utf8))
         }
     }

@@ -29,12 +29,12 @@ final class EventBookmark {
     /// A file that was not written here is refused, so that `save` replaces nobody else's.
     init(path: String, node: GatewayURL) throws(PingctlError) {
         // Found before anything is read: a pipe would be waited for.
-        try DraftFile.check(path)
+        let target = try DraftFile.target(of: path)
         self.path = path
         self.node = node
         // The file itself is replaced with each event, so it cannot carry the lock.
-        lock = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard lock >= 0 else { throw .unwritableFile(path: path + ".lock", errno: errno) }
+        lock = open(target + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard lock >= 0 else { throw .unwritableFile(path: target + ".lock", errno: errno) }
         while flock(lock, LOCK_EX | LOCK_NB) != 0 {
             guard errno == EINTR else { throw .bookmarkInUse(path: path) }
         }

@@ -165,7 +165,7 @@ struct EventsCommand: TableCommand {
         switch format {
         case .table where event.type == "gap": break
         case .table: console.write(table.rendered(event, of: node, for: console))
-        case .json, .ndjson: console.write(Self.line(event, of: node))
+        case .json, .ndjson: console.write(json: Self.line(event, of: node))
         }
     }
 

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import Terminal
 
 /// `pingctl history`: GET /history.
 struct HistoryCommand: NodeCommand {
@@ -78,7 +79,7 @@ struct HistoryCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText([
-            "member": member, "since": since.map(Self.inHours),
+            "member": member, "since": since.map(Self.inOneUnit),
             "types": type.isEmpty ? nil : type.joined(separator: ","),
             "limit": (limit ?? (since == nil ? nil : Self.greatestLimit)).map { "\($0)" },
         ])
@@ -93,12 +94,9 @@ struct HistoryCommand: NodeCommand {
         return .done
     }
 
-    /// Days, which the API does not know, become hours; everything else stays as it was typed.
-    static func inHours(_ time: String) -> String {
-        guard time.hasSuffix("d"), let days = Int(time.dropLast()), 1...1_000 ~= days else {
-            return time
-        }
-        return "\(days * 24)h"
+    /// Writes a duration in one unit that the API knows; a point in time stays as it was typed.
+    static func inOneUnit(_ time: String) -> String {
+        TypedDuration.read(time)?.text ?? time
     }
 }
 

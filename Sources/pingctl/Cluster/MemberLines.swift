@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Glibc
+import Terminal
 
 /// Members as lines of a file that other programs read: `/etc/hosts`, or what a template says.
 ///
@@ -56,6 +57,13 @@ struct MemberLines: Equatable {
 
     struct Malformed: Error { let sentence: String }
 
+    private static let fileLimitBytes = 1 << 20
+    /// Names that the hosts files of distributions have for this machine and its multicast groups.
+    private static let reservedNames: Set<Substring> = [
+        "localhost", "localhost4", "localhost6", "ip6-localhost", "ip6-loopback", "ip6-localnet",
+        "ip6-mcastprefix", "ip6-allnodes", "ip6-allrouters", "ip6-allhosts",
+    ]
+
     private let lines: [[Piece]]
     /// Whether names must be those of hosts.
     let isHosts: Bool
@@ -73,8 +81,10 @@ struct MemberLines: Equatable {
 
     /// Reads a template: a line with `{{name}}` or the like is written once for each member, any
     /// other line once.
+    ///
+    /// A line that ends with CRLF is written with CRLF.
     init(template: String) throws(Malformed) {
-        var rows = template.split(separator: "\n", omittingEmptySubsequences: false)
+        var rows = template.parts(between: "\n")
         if rows.last == "" { rows.removeLast() }
         var lines: [[Piece]] = []
         for row in rows { lines.append(try Self.pieces(of: row)) }
@@ -86,20 +96,32 @@ struct MemberLines: Equatable {
         self.init(lines: lines, isHosts: false)
     }
 
-    private static func pieces(of row: Substring) throws(Malformed) -> [Piece] {
+    /// Reads the template in a file, as any editor has saved it; `-` is standard input.
+    init(file path: String) throws(PingctlError) {
+        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: Self.fileLimitBytes))
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            throw .notUTF8(path: path)
+        }
+        do {
+            try self.init(template: text)
+        } catch {
+            throw .invalidTemplate(source: path, reason: error.sentence)
+        }
+    }
+
+    private static func pieces(of row: String) throws(Malformed) -> [Piece] {
         var pieces: [Piece] = []
-        var rest = row
-        while let start = rest.firstRange(of: "{{") {
-            if start.lowerBound > rest.startIndex {
-                pieces.append(.text(String(rest[..<start.lowerBound])))
-            }
-            guard let end = rest[start.upperBound...].firstRange(of: "}}") else {
+        var rest = Array(row.utf8)[...]
+        while let start = rest.firstRange(of: "{{".utf8) {
+            pieces.append(.text(String(decoding: rest[..<start.lowerBound], as: UTF8.self)))
+            guard let end = rest[start.upperBound...].firstRange(of: "}}".utf8) else {
                 throw Malformed(
                     sentence: "the template has {{ without }} on the same line; write "
                         + "it like {{name}}"
                 )
             }
-            let word = rest[start.upperBound..<end.lowerBound].filter { $0 != " " }
+            let bytes = rest[start.upperBound..<end.lowerBound].filter { $0 != 0x20 }
+            let word = String(decoding: bytes, as: UTF8.self)
             guard let field = Field(word) else {
                 throw Malformed(
                     sentence: "the template has an unknown placeholder {{\(word)}}; use "
@@ -109,7 +131,7 @@ struct MemberLines: Equatable {
             pieces.append(.field(field))
             rest = rest[end.upperBound...]
         }
-        return rest.isEmpty ? pieces : pieces + [.text(String(rest))]
+        return pieces + [.text(String(decoding: rest, as: UTF8.self))]
     }
 
     /// Writes the lines; also returns why members were left out, a sentence for each.
@@ -171,8 +193,7 @@ struct MemberLines: Equatable {
     /// Whether it is a host name (RFC 1123 §2.1), and none that means this machine everywhere.
     private static func isHostName(_ name: String) -> Bool {
         let labels = name.lowercased().split(separator: ".", omittingEmptySubsequences: false)
-        let ofThisMachine = ["localhost", "ip6-localhost", "ip6-loopback"]
-        guard name.utf8.count <= 253, !ofThisMachine.contains(where: { $0 == labels.last ?? "" }),
+        guard name.utf8.count <= 253, reservedNames.isDisjoint(with: labels),
             labels.last?.allSatisfy(\.isNumber) == false
         else { return false }
         return labels.allSatisfy { label in

@@ -8,16 +8,21 @@ enum MemberFormat: ExpressibleByArgument, Equatable {
     case hosts
     /// The text of the template, which `MemberLines` reads.
     case template(String)
+    /// The path of a file with the template.
+    case templateFile(String)
 
     private static let templateMark = "template="
 
     init?(argument: String) {
-        if let style = OutputStyle(rawValue: argument) {
+        if let style = OutputStyle(argument: argument) {
             self = .standard(style)
-        } else if argument == "hosts" {
+        } else if argument.lowercased() == "hosts" {
             self = .hosts
         } else if argument.hasPrefix(Self.templateMark) {
-            self = .template(String(argument.dropFirst(Self.templateMark.count)))
+            let text = String(argument.dropFirst(Self.templateMark.count))
+            // A template may begin with @ too, and has a placeholder.
+            let isFile = text.hasPrefix("@") && !text.contains("{{")
+            self = isFile ? .templateFile(String(text.dropFirst())) : .template(text)
         } else {
             return nil
         }
@@ -36,15 +41,22 @@ enum MemberFormat: ExpressibleByArgument, Equatable {
         case .standard(let style): style.rawValue
         case .hosts: "hosts"
         case .template(let text): Self.templateMark + text
+        case .templateFile(let path): Self.templateMark + "@" + path
         }
     }
 
     /// The lines for other programs; `nil` for a format that people or scripts read.
-    func lines() throws(MemberLines.Malformed) -> MemberLines? {
+    func lines() throws(PingctlError) -> MemberLines? {
         switch self {
-        case .standard: nil
-        case .hosts: .hosts
-        case .template(let text): try MemberLines(template: text)
+        case .standard: return nil
+        case .hosts: return .hosts
+        case .templateFile(let path): return try MemberLines(file: path)
+        case .template(let text):
+            do {
+                return try MemberLines(template: text)
+            } catch {
+                throw .invalidTemplate(source: "-o", reason: error.sentence)
+            }
         }
     }
 }
@@ -56,7 +68,7 @@ struct MemberOutput: ParsableArguments {
         help: ArgumentHelp(
             "Output format. table fits the terminal, wide shows all columns, name shows only "
                 + "names. json is the response as sent, ndjson has one line per item. hosts and "
-                + "template=TEXT are for the files of other programs.",
+                + "template=TEXT or template=@FILE are for the files of other programs.",
             valueName: "format"
         )
     )
@@ -86,13 +98,7 @@ struct MemberOutput: ParsableArguments {
     }
 
     func validate(watches: Bool, hasCommand: Bool, namesMembers: Bool, nodes: Int) throws {
-        let lines: MemberLines?
-        do {
-            lines = try format.lines()
-        } catch {
-            throw ValidationError(error.sentence)
-        }
-        guard lines != nil else {
+        if case .standard = format {
             guard file == nil, !hasCommand else {
                 throw ValidationError(
                     "--file and a command after -- need -o hosts or -o template=TEXT"

@@ -21,12 +21,15 @@ struct MembersCommand: GatewayCommand {
             for the configuration of other programs. A template can have {{name}}, {{ip}}, \
             {{host}} (the address, an IPv6 one in brackets), {{port}}, {{address}}, {{state}}, \
             {{http}} and {{meta.TAG}}; lines without them are written once. Members without the \
-            tag are left out. So are members whose name or tag could change the meaning of a line.
+            tag are left out. So are members whose name or tag could change the meaning of a line. \
+            -o template=@FILE reads the template from a file.
 
             --file writes the lines to a file; with --watch, again after each change. In a hosts \
             file, only the lines between two marks of pingctl are replaced. A command after -- is \
             run after each change, with the lines as standard input. If it fails, it is run again \
-            after 1s, 2s, 4s and so on.
+            after 1s, 2s, 4s and so on, and at the next start with the same --file. Nothing is \
+            written while the node has not found its cluster: --watch waits, and without it the \
+            exit code is 75.
 
             EXAMPLES
               pingctl members
@@ -128,10 +131,13 @@ struct MembersCommand: GatewayCommand {
             isRelayed: true
         )
         guard names.isEmpty else { return try MemberReport.show(names, clients, session) }
-        if let lines = try? output.format.lines() { return try write(lines, clients[0], session) }
+        if let lines = try output.format.lines() { return try write(lines, clients[0], session) }
         guard clients.count == 1 else {
             let target = "/members" + filter.text
             let answers = try GatewayClient.askEach(clients, target, for: MembersBody.self)
+            for (client, answer) in zip(clients, answers) {
+                if let answer = try? answer.result.get() { warn(about: answer, client, session) }
+            }
             return try session.showEach(answers) { shown in
                 let members = shown.flatMap(\.body.members)
                 var table = MemberTable(session.console, for: members, namesNodes: true)
@@ -145,12 +151,21 @@ struct MembersCommand: GatewayCommand {
         if !isDrawn {
             session.show(answer.bytes, listing: "members") { table.rendered(answer.body.members) }
         }
+        warn(about: answer, clients[0], session)
         if watch { try follow(clients[0], from: answer.body, isDrawn: isDrawn, &table, session) }
         if let name, answer.body.members.isEmpty {
             session.console.complain("no member matches \"\(name)\"; see pingctl members")
             return .no
         }
         return .done
+    }
+
+    private func warn(
+        about answer: GatewayClient.Answer<MembersBody>,
+        _ client: GatewayClient,
+        _ session: CommandContext
+    ) {
+        MemberList.warning(about: answer, client).map(session.console.complain)
     }
 
     private func write(
@@ -166,7 +181,7 @@ struct MembersCommand: GatewayCommand {
     private var filter: QueryText {
         // Other programs want members that answer.
         let usual = if case .standard = output.format { [String]() } else { ["alive", "suspect"] }
-        let states = state.isEmpty ? usual : state
+        let states = state.isEmpty ? usual : state.map { $0.lowercased() }
         var query = QueryText([
             "state": states.isEmpty ? nil : states.joined(separator: ","), "name": name,
         ])

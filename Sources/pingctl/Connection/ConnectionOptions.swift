@@ -3,6 +3,7 @@
 import ArgumentParser
 import CCurl
 import GatewayAPI
+import Glibc
 import Terminal
 
 /// Options that say which node to ask, with which credentials, and how long to wait.
@@ -213,8 +214,7 @@ struct ConnectionPlan {
         let isGiven = trust.authorityFile != nil || trust.authorityFolder != nil
         if file == nil, isFlagged || !isGiven { file = context?.authorityFile }
         if let file {
-            // Read here because libcurl's message for a missing file is less clear.
-            _ = try InputFile.named(file, limitBytes: 64 << 20)
+            try check(file, limitBytes: 64 << 20)
             trust.authorityFile = file
             trust.authorityFolder = nil
             trust.isFileAlone = true
@@ -223,9 +223,18 @@ struct ConnectionPlan {
         trust.key =
             options.clientCert == nil ? context?.keyFile : options.clientKey
         for case let file? in [trust.certificate, trust.key] {
-            _ = try InputFile.named(file, limitBytes: 1 << 20)
+            try check(file, limitBytes: 1 << 20)
         }
         return trust
+    }
+
+    /// Reads a file that libcurl will open, whose message for a missing one is less clear.
+    private static func check(_ file: String, limitBytes: Int) throws(PingctlError) {
+        var status = stat()
+        // A pipe, as of `<(…)`, would be empty for libcurl.
+        if stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFIFO { return }
+        // For libcurl, `-` is the name of a file.
+        _ = try InputFile.named(file == "-" ? "./-" : file, limitBytes: limitBytes)
     }
 
     private static func token(file: String) throws(PingctlError) -> String {

@@ -109,9 +109,10 @@ final class Transfer {
         _ request: TransferRequest,
         fields: FieldList?
     ) -> [CURLcode] {
+        // libcurl before 7.85 lacks this option. `GatewayURL` has no other scheme either.
+        _ = ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
         var codes = [
             ccurl_set_text(handle, CURLOPT_URL, request.server.base + request.target),
-            ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https"),
             // Sends `..` in a path as it was typed.
             ccurl_set_long(handle, CURLOPT_PATH_AS_IS, 1),
             ccurl_set_long(handle, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1),
@@ -309,6 +310,8 @@ extension TransferError {
             self = .untrusted
         case CURLE_SSL_CERTPROBLEM:
             self = .certificateUnusable
+        case CURLE_SSL_CACERT_BADFILE:
+            self = .authorityUnusable
         case CURLE_SSL_CONNECT_ERROR:
             self = .notTLS
         default:
@@ -348,6 +351,8 @@ enum TransferError: Error, Equatable {
     case untrusted
     /// The client's certificate, or its key, cannot be read.
     case certificateUnusable
+    /// The file of trusted authorities cannot be read.
+    case authorityUnusable
     /// The node wants a certificate of an authority that it trusts.
     case certificateRefused
     /// The handshake has failed: the server may speak plain HTTP.

@@ -39,8 +39,7 @@ struct ContextFile: Equatable {
     init(parsing text: String) throws(YAMLError) {
         // `text` below writes this line when no context is left. A context that a person adds under
         // it counts, though YAML allows nothing there.
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-            .map { $0 == "contexts: {}" ? "contexts:" : $0 }
+        let lines = text.textLines.map { $0 == "contexts: {}" ? "contexts:" : $0 }
         let root = try YAMLReader.document(lines.joined(separator: "\n"))
         for (key, value) in try Self.pairs(in: root) {
             switch key.text {
@@ -201,15 +200,8 @@ struct ContextStore {
             // Fails for folders that exist. Other failures show when the file is opened.
             _ = mkdir(String(path[..<index]), 0o700)
         }
-        let draft = "\(path).\(getpid())"
-        let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .unwritableFile(path: draft, errno: errno) }
-        guard OutputFile.write(Array(file.text.utf8), to: descriptor), fsync(descriptor) == 0,
-            close(descriptor) == 0, rename(draft, path) == 0
-        else {
-            let reason = errno
-            unlink(draft)
-            throw .unwritableFile(path: path, errno: reason)
-        }
+        let draft = try DraftFile(path: path)
+        try draft.write(Array(file.text.utf8))
+        try draft.finish()
     }
 }

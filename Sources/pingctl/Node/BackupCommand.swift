@@ -13,13 +13,14 @@ struct BackupCommand: GatewayCommand {
             The file holds the data directory of the node (pingd --data-dir) as it was at one \
             moment: messages, consumers, durable messages that are not delivered yet, and \
             idempotency keys. An older file of the same name is replaced when the backup is \
-            complete. Only you can read the file.
+            complete. Only you can read the file. With - the backup goes to standard output.
 
-            To restore a backup, stop pingd, delete all files in the data directory, copy the \
-            backup there as journal.sqlite, give it to the user of pingd (chown), and start pingd.
+            To restore a backup, stop pingd, delete journal.sqlite* in the data directory, copy \
+            the backup there as journal.sqlite, give it the owner of the directory, and start pingd.
 
             EXAMPLES
               pingctl backup web1.sqlite
+              pingctl backup - | gzip >web1.sqlite.gz
               pingctl backup /backup/web1.sqlite --url http://10.0.0.1:8946
             """
     )
@@ -27,7 +28,7 @@ struct BackupCommand: GatewayCommand {
     private static let type = "application/vnd.sqlite3"
 
     @Argument(
-        help: ArgumentHelp("Where to write the backup.", valueName: "file"),
+        help: ArgumentHelp("Where to write the backup; - is standard output.", valueName: "file"),
         completion: .file()
     )
     var file: String
@@ -35,10 +36,19 @@ struct BackupCommand: GatewayCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    func validate() throws {
+        guard file != "-" || isatty(STDOUT_FILENO) == 0 else {
+            throw ValidationError("a backup is not for a terminal; name a file, or add a pipe")
+        }
+    }
+
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let client = try connection.client(environment: session.environment)
         // A file that cannot be written is found before the node makes a copy.
-        let draft = try DraftFile(path: file)
+        let draft = file == "-" ? nil : try DraftFile(path: file)
+        func write(_ bytes: [UInt8]) throws(PingctlError) {
+            if let draft { try draft.write(bytes) } else { session.console.write(bytes) }
+        }
         var request = client.request("/backup")
         request.accepts = Self.type
         // The node limits the time, which grows with its data.
@@ -47,7 +57,7 @@ struct BackupCommand: GatewayCommand {
         defer { client.pool.cancel(transfer) }
         while transfer.outcome == nil {
             if transfer.status == 200, transfer.contentType == Self.type {
-                try draft.write(transfer.take())
+                try write(transfer.take())
             }
             try client.pool.turn(until: nil)
         }
@@ -55,8 +65,8 @@ struct BackupCommand: GatewayCommand {
         guard reply.status == 200, reply.contentType == Self.type else {
             throw client.refusal(reply)
         }
-        try draft.write(reply.body)
-        try draft.finish()
+        try write(reply.body)
+        try draft?.finish()
         return .done
     }
 }

@@ -3,6 +3,7 @@
 import ArgumentParser
 import GatewayAPI
 import JSONText
+import Terminal
 
 /// `pingctl meta`: this node's tags.
 struct MetaCommand: ParsableCommand {
@@ -178,8 +179,8 @@ extension CommandContext {
 enum TagText {
     /// The key ends at the first equals sign, and is not empty.
     static func parts(_ text: String) -> (key: String, value: String)? {
-        guard let equals = text.firstIndex(of: "="), equals > text.startIndex else { return nil }
-        return (String(text[..<equals]), String(text[text.index(after: equals)...]))
+        let parts = text.parts(between: "=", atMost: 2)
+        return parts.count == 2 && !parts[0].isEmpty ? (parts[0], parts[1]) : nil
     }
 
     static func error(_ text: String) -> ValidationError {

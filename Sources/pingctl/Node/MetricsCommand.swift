@@ -3,6 +3,7 @@
 import ArgumentParser
 import GatewayAPI
 import JSONText
+import Terminal
 
 /// `pingctl metrics`: GET /metrics.
 struct MetricsCommand: GatewayCommand {
@@ -55,7 +56,7 @@ struct MetricsCommand: GatewayCommand {
             let array = MetricsReport.lines(families).joined(separator: [UInt8(ascii: ",")])
             session.console.write(Array("[".utf8) + Array(array) + Array("]\n".utf8))
         case .ndjson:
-            session.console.write(MetricsReport.lines(families).flatMap { $0 + [0x0A] })
+            session.console.write(json: MetricsReport.lines(families).flatMap { $0 + [0x0A] })
         }
         if let name, families.isEmpty {
             session.console.complain("no metric matches \"\(name)\"; see pingctl metrics")
@@ -171,10 +172,10 @@ enum MetricsText {
     /// The families in their order; lines that are not of the format are left out.
     static func families(_ text: String) -> [MetricFamily] {
         var families: [MetricFamily] = []
-        for line in text.split(separator: "\n") {
+        for line in text.textLines {
             let words = line.split(separator: " ", maxSplits: 3)
             let isType = line.hasPrefix("# TYPE ")
-            let sample = sample(line)
+            let sample = sample(line[...])
             let name: String
             if let sample {
                 name = families.last.flatMap { $0.has(sample) ? $0.name : nil } ?? sample.name

@@ -83,10 +83,12 @@ struct Console {
     /// Writes text of unknown origin: unchanged into a file, escaped for a terminal.
     func write(foreign bytes: [UInt8]) {
         guard isTerminal else { return write(bytes) }
-        let lines = String(decoding: bytes, as: UTF8.self)
-            .split(separator: "\n", omittingEmptySubsequences: false)
-        write(lines.map { PrintableText.escaping(String($0)) }.joined(separator: "\n"))
+        let lines = String(decoding: bytes, as: UTF8.self).textLines
+        write(lines.map(PrintableText.escaping).joined(separator: "\n"))
     }
+
+    /// Writes JSON, with escapes for the characters that could control a terminal.
+    func write(json bytes: [UInt8]) { write(JSONElements.printable(bytes)) }
 
     /// Writes one line to standard error, behind the program's name.
     func complain(_ sentence: String) {

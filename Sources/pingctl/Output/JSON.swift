@@ -31,6 +31,25 @@ enum JSONElements {
         return nil
     }
 
+    /// The same value, with `\u` escapes for control characters beyond ASCII and invisible ones.
+    ///
+    /// JSON has such characters only within strings, where the escape means the same.
+    static func printable(_ json: [UInt8]) -> [UInt8] {
+        guard json.contains(where: { $0 >= 0x7F }) else { return json }
+        var text = ""
+        for scalar in String(decoding: json, as: UTF8.self).unicodeScalars {
+            guard scalar.value >= 0x7F, PrintableText.isUnsafe(scalar) else {
+                text.unicodeScalars.append(scalar)
+                continue
+            }
+            for unit in scalar.utf16 {
+                let digits = String(unit, radix: 16)
+                text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            }
+        }
+        return Array(text.utf8)
+    }
+
     /// Whether the text is one JSON value, so that it may be pasted into a request as it is.
     static func isValue(_ text: String) -> Bool {
         (try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8))) != nil

@@ -44,6 +44,8 @@ enum OutputStyle: String, CaseIterable, ExpressibleByArgument {
     case json
     case ndjson
 
+    init?(argument: String) { self.init(rawValue: argument.lowercased()) }
+
     var format: OutputFormat {
         switch self {
         case .table, .wide, .name: .table

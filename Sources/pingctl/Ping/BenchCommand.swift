@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import Glibc
 import JSONText
+import Terminal
 
 /// `pingctl bench`: POST /send, many times.
 struct BenchCommand: NodeCommand {
@@ -45,7 +46,15 @@ struct BenchCommand: NodeCommand {
     )
     var concurrency = 4
 
-    @Option(help: ArgumentHelp("Size of each message in bytes.", valueName: "number"))
+    @Option(
+        help: ArgumentHelp("Size of each message: bytes, or like 64KiB.", valueName: "number"),
+        transform: { text in
+            guard let bytes = TypedSize.read(text) else {
+                throw ValidationError("write a size like 1024 or 64KiB")
+            }
+            return bytes
+        }
+    )
     var size = 24
 
     @Flag(help: "Send one UDP packet instead of a stream; it can get lost unnoticed.")

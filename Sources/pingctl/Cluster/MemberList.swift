@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FoundationEssentials
+import GatewayAPI
+
+/// A node's list of members, which is the cluster's only if the node has found the cluster.
+enum MemberList {
+    case complete(MembersBody)
+    /// Other members may be missing, although they are alive.
+    case incomplete(node: String)
+
+    private struct Completeness: Decodable {
+        /// `nil` at nodes up to 0.2.0.
+        var complete: Bool?
+    }
+
+    /// What `GET /readyz` says at nodes without the field `complete`.
+    private static let notJoined = "The node has not reached another member of the cluster yet."
+
+    /// Judges an answer to `GET /members` with this query.
+    init(
+        _ answer: GatewayClient.Answer<MembersBody>,
+        _ query: QueryText,
+        _ client: GatewayClient
+    ) throws(PingctlError) {
+        let incomplete = MemberList.incomplete(node: answer.body.localName)
+        if let isComplete = Self.statedCompleteness(answer.bytes) {
+            self = isComplete ? .complete(answer.body) : incomplete
+        } else if try Self.hasJoined(client) {
+            // The node may have joined after it has answered.
+            self = .complete(try client.ask("/members" + query.text, for: MembersBody.self).body)
+        } else {
+            self = incomplete
+        }
+    }
+
+    /// A warning for people who read the list; `nil` unless the list is known to be incomplete.
+    static func warning(
+        about answer: GatewayClient.Answer<MembersBody>,
+        _ client: GatewayClient
+    ) -> String? {
+        let isComplete = statedCompleteness(answer.bytes) ?? (try? hasJoined(client))
+        guard isComplete == false else { return nil }
+        return "\(answer.body.localName) has not found its cluster yet, so members may be "
+            + "missing; see pingctl status"
+    }
+
+    private static func statedCompleteness(_ json: [UInt8]) -> Bool? {
+        (try? JSONDecoder().decode(Completeness.self, from: Data(json)))?.complete
+    }
+
+    /// Asks an older node; true also if the way to the node does not lead to `/readyz`.
+    private static func hasJoined(_ client: GatewayClient) throws(PingctlError) -> Bool {
+        do {
+            let health = try client.ask("/readyz", for: HealthBody.self, accepting: [503])
+            return health.body.reason != notJoined
+        } catch {
+            guard !error.mayPass else { throw error }
+            return true
+        }
+    }
+}
