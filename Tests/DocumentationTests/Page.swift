@@ -40,6 +40,8 @@ struct CodeBlock: Equatable {
     let info: String
     /// Without the indentation of the fence.
     var lines: [String] = []
+    /// Whether it stands in a comment, which readers do not see.
+    var isUnseen = false
 
     /// `sh` and `console` are shells; nothing else is.
     var language: String { info.split(separator: " ").first.map(String.init) ?? "" }
@@ -55,6 +57,9 @@ struct CodeBlock: Equatable {
 
     /// What is wrong with the fence.
     var flaw: String? {
+        if isUnseen, lines[0].contains(#/(^|[;&|] *)(\w+=|(umask|export|cd|alias|source) )/#) {
+            return "show what changes the reader's shell"
+        }
         if language.isEmpty { return "say what the block is: sh, console, text, …" }
         if ["bash", "shell", "zsh", "shell-session"].contains(language) {
             return "call a shell sh, or console with what it answers"
@@ -95,7 +100,7 @@ struct CodeBlock: Equatable {
                 let info = line.dropFirst(indent + 3).trimming
                 open = (CodeBlock(line: index + 1, info: info), indent)
             } else if let command = unseen(line) {
-                blocks.append(CodeBlock(line: index, info: "sh", lines: [command]))
+                blocks.append(CodeBlock(line: index, info: "sh", lines: [command], isUnseen: true))
             }
         }
         return blocks

@@ -49,6 +49,13 @@ import Testing
         #expect(Page.all.flatMap(\.runnable).count > 10, "the rules do not see the blocks")
     }
 
+    @Test func `a page that names jobs shows how each of them was started`() {
+        for page in Page.all where page.text.contains(#/kill .*%\d/#) {
+            let hidden = page.blocks.filter { $0.isUnseen && $0.lines[0].hasSuffix("&") }
+            #expect(hidden.isEmpty, "\(page.path)")
+        }
+    }
+
     @Test(arguments: [
         ("```\n$ ls\n```", "say what the block is: sh, console, text, …"),
         ("```bash\nls\n```", "call a shell sh, or console with what it answers"),
@@ -56,6 +63,9 @@ import Testing
         ("```sh not-run:\nls\n```", "say why it is not run"),
         ("```sh quietly\nls\n```", "only not-run: and a reason may follow sh"),
         ("```sh\n$ ls\n```", "sh has no prompts, and console has some"),
+        ("<!-- sh: umask 077 -->", "show what changes the reader's shell"),
+        ("<!-- sh: true; new=1 -->", "show what changes the reader's shell"),
+        ("<!-- sh: pingd --meta a=b & -->", nil),
         ("```sh not-run: it takes twelve minutes\nls\n```", nil),
         ("  ```console\n  $ ls\n  a\n  ```", nil),
     ])

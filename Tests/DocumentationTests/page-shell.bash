@@ -10,6 +10,8 @@
 #   interrupt N  what Ctrl-C does to what was started
 folder=$1
 ip link set lo up
+# Debian's, whatever that of the tests is.
+umask 022
 # Background jobs get groups of their own, as in a shell at a terminal.
 set -m
 exec 9<&0 < /dev/null 2>&1

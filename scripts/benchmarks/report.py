@@ -60,9 +60,9 @@ ROWS = [
     Row("POST /send between two nodes, per second", "between", "rate", "", "go",
         ratio_at_least=5),
     Row("the same, p99", "between", "p99", "ms", "go"),
-    Row("the same, delivered, beside sent", "between", "delivered-rate", "", "go", "rate",
-        ratio_at_least=3),
-    Row("the same, delivered to a journal, beside sent", "between", "stored-rate", "", "go", "rate",
+    Row("the same, until delivered (Go: until sent)", "between", "delivered-rate", "", "go",
+        "rate", ratio_at_least=3),
+    Row("the same, until on disk (Go: until sent)", "between", "stored-rate", "", "go", "rate",
         ratio_at_least=1),
     Row("proxied GET of 1 KiB, p50 that it adds", "proxy", "added", "ms", at_most=0.3),
     Row("proxied GET of 1 KiB, per second", "proxy", "rate", "", "nginx", ratio_at_least=0.5),
@@ -76,9 +76,9 @@ ROWS = [
     Row("resident that the body adds", "bulk", "plain-more", "MiB", at_most=16),
     Row("the same, encrypted", "bulk", "sealed-more", "MiB", at_most=16),
     Row("10,000 parked connections, more resident", "parked", "more", "MiB", "go", at_most=20),
-    Row(f"{MEMBERS} beside them, p99, and without", "parked", "with-p99", "ms", "pingd",
+    Row(f"{MEMBERS} p99 with them (other: without)", "parked", "with-p99", "ms", "pingd",
         "without-p99"),
-    Row(f"{MEMBERS} beside them, CPU, and without", "parked", "with-cpu", "us", "pingd",
+    Row(f"{MEMBERS} CPU with them (other: without)", "parked", "with-cpu", "us", "pingd",
         "without-cpu"),
     Row(f"{MEMBERS} over TLS, CPU per request", "tls", "cpu", "us", "nginx", ratio_at_most=1),
     Row("full TLS handshakes per second of CPU", "tls", "full-rate", "", "nginx",
@@ -189,7 +189,7 @@ def cells(result):
             number(result["of peer"], result["unit"]), ratio, result["goal"], reached]
 
 
-HEADS = ["", "pingd", "beside", "its", "ratio", "goal", ""]
+HEADS = ["", "pingd", "compared with", "other", "ratio", "goal", ""]
 
 
 def percent(now: float, before: float) -> float:
@@ -221,10 +221,11 @@ def table(lines):
 
 
 def markdown(found):
-    yield "| " + " | ".join(HEADS) + " |"
-    yield "|---|---:|---|---:|---:|---|---|"
+    """The figures for docs/benchmarks.md, without the columns of the goals."""
+    yield "| " + " | ".join(HEADS[:-2]) + " |"
+    yield "|---|---:|---|---:|---:|"
     for result in found:
-        yield "| " + " | ".join(cells(result)) + " |"
+        yield "| " + " | ".join(cells(result)[:-2]) + " |"
 
 
 STYLE = """

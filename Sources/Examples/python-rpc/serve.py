@@ -4,17 +4,18 @@
 
 import json
 import sys
-import urllib.error
-import urllib.request
+import time
+from http.client import HTTPException
+from urllib.request import urlopen
 
 url = sys.argv[1] if len(sys.argv) == 2 else sys.exit(__doc__)
-try:
-    while True:
-        with urllib.request.urlopen(f"{url}/rpc/next?methods=upper&wait=30s") as answer:
+while True:
+    try:
+        with urlopen(f"{url}/rpc/next?methods=upper&wait=30s", timeout=60) as answer:
             call = json.load(answer) if answer.status == 200 else None
         if call:
-            reply = call.get("text", "").upper().encode()
-            urllib.request.urlopen(f"{url}/rpc/{call['id']}/reply", reply).close()
+            urlopen(f"{url}/rpc/{call['id']}/reply", call.get("text", "").upper().encode()).close()
             print(f"{call['from']} called {call['method']}", flush=True)
-except urllib.error.URLError as error:
-    sys.exit(f"serve.py: {url}: {error.reason}")
+    except (OSError, HTTPException) as error:  # The node restarts, or the caller has given up.
+        print(f"serve.py: {url}: {error}", file=sys.stderr)
+        time.sleep(1)
