@@ -147,6 +147,20 @@ enum DurationText {
     }
 }
 
+/// A size on the command line.
+struct SizeArgument: ExpressibleByArgument {
+    let bytes: Int
+
+    init(bytes: Int) { self.bytes = bytes }
+
+    init?(argument: String) {
+        guard let bytes = TypedSize.read(argument) else { return nil }
+        self.bytes = bytes
+    }
+
+    var defaultValueDescription: String { "\(bytes)" }
+}
+
 /// What a command that stays does when its connection breaks.
 struct FollowOptions: ParsableArguments {
     @Option(

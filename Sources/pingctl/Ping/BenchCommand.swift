@@ -4,7 +4,6 @@ import ArgumentParser
 import GatewayAPI
 import Glibc
 import JSONText
-import Terminal
 
 /// `pingctl bench`: POST /send, many times.
 struct BenchCommand: NodeCommand {
@@ -46,16 +45,8 @@ struct BenchCommand: NodeCommand {
     )
     var concurrency = 4
 
-    @Option(
-        help: ArgumentHelp("Size of each message: bytes, or like 64KiB.", valueName: "number"),
-        transform: { text in
-            guard let bytes = TypedSize.read(text) else {
-                throw ValidationError("write a size like 1024 or 64KiB")
-            }
-            return bytes
-        }
-    )
-    var size = 24
+    @Option(help: ArgumentHelp("Size of each message: bytes, or like 64KiB.", valueName: "number"))
+    var size = SizeArgument(bytes: 24)
 
     @Flag(help: "Send one UDP packet instead of a stream; it can get lost unnoticed.")
     var bestEffort = false
@@ -71,7 +62,7 @@ struct BenchCommand: NodeCommand {
             throw ValidationError("--count must be 1 to 10000000")
         }
         guard 1...16 ~= concurrency else { throw ValidationError("--concurrency must be 1 to 16") }
-        guard 0...MessageOptions.fileLimitBytes ~= size else {
+        guard 0...MessageOptions.fileLimitBytes ~= size.bytes else {
             throw ValidationError("--size must be 0 to \(MessageOptions.fileLimitBytes)")
         }
     }
@@ -82,7 +73,7 @@ struct BenchCommand: NodeCommand {
             isBestEffort: bestEffort,
             timeout: connection.timeout
         )
-        let payload = Payload.bytes(Array(repeating: UInt8(ascii: "x"), count: size))
+        let payload = Payload.bytes(Array(repeating: UInt8(ascii: "x"), count: size.bytes))
         let (target, upload) = order.request(carrying: payload)
         var request = node.request(target, uploading: upload, waiting: GatewayClient.grace)
         request.toleratesRepetition = true
@@ -112,13 +103,13 @@ struct BenchCommand: NodeCommand {
         let json = JSONWriter.object { json in
             json.member("sent", run.times.count)
             json.member("failed", run.failed)
-            json.member("bytes", size)
+            json.member("bytes", size.bytes)
             json.member("elapsedMs", elapsed)
             json.member("perSecond", rate)
             report.write(to: &json)
         }
         session.show(json) {
-            "\(run.times.count) sent, \(run.failed) failed, of \(size) bytes, "
+            "\(run.times.count) sent, \(run.failed) failed, of \(size.bytes) bytes, "
                 + "\(concurrency) at once, in \(Milliseconds.text(elapsed)) ms\n"
                 + "\(rate) messages a second\n"
                 + (run.times.isEmpty ? "" : "\n" + report.table(for: session.console))
