@@ -40,6 +40,13 @@ pingctl health > /dev/null || fail 'it is not ready'
 pingctl send --to one --text kept > /dev/null
 say "runs as nobody, without capabilities, behind a filter of system calls"
 
+# Not compared with ours: a container has an id of its own, which the service's /proc may not show.
+user=$(property UID)
+boot_id=$(nsenter --target "$pid" --mount --setuid "$user" --setgid "$user" \
+    cat /proc/sys/kernel/random/boot_id 2>&1) || fail "it cannot read the boot id: $boot_id"
+[[ $boot_id =~ ^[0-9a-f-]{36}$ ]] || fail "its boot id is $boot_id"
+say "can read the boot id"
+
 sed -i 's/log-level: info/log-level: debug/' $settings
 systemctl reload pingd || fail 'it is not reloaded'
 [[ $(property MainPID) == "$pid" ]] || fail 'a reload is a restart'
@@ -89,7 +96,44 @@ systemctl stop pingd
 umount $state
 say "is back when its disk has room"
 
-# As a comment in the unit has it.
+# As docs/recipes/keys.md and the comments in the unit and in pingd.yaml have it.
+keys() { pingctl keys --output name; }
+(umask 077; echo "PINGD_KEY=$(pingctl keys generate)" > /etc/pingd/pingd.env)
+echo 'keyring: /var/lib/pingd/keyring' >> $settings
+sed -i 's|^data-dir:.*|data-dir: /var/lib/pingd|' $settings
+systemctl restart pingd || fail 'it does not start with a key in pingd.env'
+[[ -s /var/lib/pingd/keyring ]] || fail 'it makes no keyring from its key'
+old=$(keys) || fail 'it does not show its keys'
+pingctl keys rotate > /dev/null || fail 'its key cannot be replaced'
+new=$(keys)
+[[ -n $new && $new != *"$old"* ]] || fail 'it still has its old key'
+systemctl restart pingd || fail 'it does not start after its key was replaced'
+[[ $(keys) == "$new" ]] || fail 'the old key in pingd.env counts after a restart'
+rm /etc/pingd/pingd.env
+systemctl restart pingd || fail 'it does not start without pingd.env'
+[[ $(keys) == "$new" ]] || fail 'its key goes with pingd.env'
+say "takes a key from pingd.env, and keeps the one that replaces it"
+
+# As docs/journal.md has it. The data directory is the link that systemd makes, as in pingd.yaml.
+pingctl send --to one --text saved > /dev/null
+pingctl backup /srv/one.sqlite > /dev/null || fail 'it makes no backup'
+pingctl send --to one --text later > /dev/null
+systemctl stop pingd
+rm /var/lib/pingd/journal.sqlite*
+cp /srv/one.sqlite /var/lib/pingd/journal.sqlite
+chown --reference=/var/lib/pingd/ /var/lib/pingd/journal.sqlite
+systemctl start pingd || fail 'it does not start from its backup'
+pingctl wait --members 1 || fail 'it is not ready after a restore'
+pingctl send --to one --text restored > /dev/null || fail 'it stores nothing after a restore'
+inbox=$(pingctl messages -o ndjson)
+[[ $inbox == *'"text":"saved"'*'"text":"restored"'* && $inbox != *'"text":"later"'* ]] ||
+    fail "after a restore its messages are $inbox"
+[[ $(keys) == "$new" ]] || fail 'a restore takes its key'
+systemctl stop pingd
+sed -i '/^keyring:/d' $settings
+say "is restored from its backup"
+
+# A keyring in a credential can be read, but its keys cannot be replaced (docs/recipes/keys.md).
 (umask 077; echo "[\"$(head -c 32 /dev/urandom | base64)\"]" > /etc/pingd/keyring)
 mkdir --parents /run/systemd/system/pingd.service.d
 printf '[Service]\nLoadCredential=keyring:/etc/pingd/keyring\n' \
@@ -97,7 +141,10 @@ printf '[Service]\nLoadCredential=keyring:/etc/pingd/keyring\n' \
 echo 'keyring: /run/credentials/pingd.service/keyring' >> $settings
 systemctl daemon-reload
 systemctl start pingd || fail 'it does not take a keyring that systemd passes'
-said 'gossip is encrypted' || fail 'it does not use its keyring'
+passed=$(keys) || fail 'it does not show its keys'
+[[ -n $passed && $passed != "$new" ]] || fail 'it does not use its keyring'
+! pingctl keys rotate > /dev/null 2>&1 || fail 'it replaces a key that it cannot store'
+[[ $(keys) == "$passed" ]] || fail 'a failed rotation changes its keys'
 systemctl stop pingd
 say "takes a secret that only root may read"
 
