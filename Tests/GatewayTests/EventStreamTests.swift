@@ -60,6 +60,12 @@ import Wire
         }
     }
 
+    @Test func `entries that are no events have their bytes, which Serf's decoder refuses`() {
+        let entries = [EventEntry.restarted(after: 0x0102), .dropped, .ended]
+        #expect(entries.map(\.bytes) == [[0x80, 0, 0, 0, 0, 0, 0, 1, 2], [0x81], [0x82]])
+        #expect(entries.allSatisfy { (try? SerfMessage($0.bytes)) == nil })
+    }
+
     @Test func `a member that is away gets the newest 4096 events of any size, after a gap`() {
         func roster(_ state: Member.State, version: UInt64) -> MemberSnapshot {
             let member = Member("db", state, meta: #"{"pingd":{"v":1}}"#)

@@ -48,7 +48,8 @@ struct MixedCluster {
         let relay = CallRelay(released, to: back)
         try front.serve(method) { try await relay.answer($0) }
         try await body(MixedCluster(caller: caller, callee: callee, peer: back))
-        try caller.stop()
+        // A node that stops in order ends its events with an entry that released nodes ignore.
+        if method == "pingd.event" { caller.program.kill() } else { try caller.stop() }
         let calls = await relay.calls
         try callee.stop()
         guard let released else { return try ReleasedCall.write(calls, to: path) }

@@ -225,7 +225,8 @@ class Events(Promise):
             return is_early or self.may_forget(receiver) or not episode.is_spared(order.sender)
         if order.at < episode.ended.get(receiver, 0):
             return True
-        is_away = not episode.is_spared(receiver) or order.sender in episode.unreachable
+        is_away = (not episode.is_spared(receiver) or order.sender in episode.unreachable
+                   or self.readers[order.sender].has_lost(receiver, episode.begun))
         if self.is_lost_with_sender(order):
             return order.sender in episode.killed or is_away
         return self.may_forget(order.sender) and is_away

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import GatewayAPI
 
 /// A node's list of members, which is the cluster's only if the node has found the cluster.
@@ -8,11 +7,6 @@ enum MemberList {
     case complete(MembersBody)
     /// Other members may be missing, although they are alive.
     case incomplete(node: String)
-
-    private struct Completeness: Decodable {
-        /// `nil` at nodes up to 0.2.0.
-        var complete: Bool?
-    }
 
     /// What `GET /readyz` says at nodes without the field `complete`.
     private static let notJoined = "The node has not reached another member of the cluster yet."
@@ -24,7 +18,7 @@ enum MemberList {
         _ client: GatewayClient
     ) throws(PingctlError) {
         let incomplete = MemberList.incomplete(node: answer.body.localName)
-        if let isComplete = Self.statedCompleteness(answer.bytes) {
+        if let isComplete = answer.body.complete {
             self = isComplete ? .complete(answer.body) : incomplete
         } else if try Self.hasJoined(client) {
             // The node may have joined after it has answered.
@@ -39,14 +33,10 @@ enum MemberList {
         about answer: GatewayClient.Answer<MembersBody>,
         _ client: GatewayClient
     ) -> String? {
-        let isComplete = statedCompleteness(answer.bytes) ?? (try? hasJoined(client))
+        let isComplete = answer.body.complete ?? (try? hasJoined(client))
         guard isComplete == false else { return nil }
         return "\(answer.body.localName) has not found its cluster yet, so members may be "
             + "missing; see pingctl status"
-    }
-
-    private static func statedCompleteness(_ json: [UInt8]) -> Bool? {
-        (try? JSONDecoder().decode(Completeness.self, from: Data(json)))?.complete
     }
 
     /// Asks an older node; true also if the way to the node does not lead to `/readyz`.
