@@ -119,17 +119,17 @@ import Testing
         _ = try #require(watched.output.wait(for: "member-join"))
         #expect(try nodes[0].ask(["send", "--text", "by lane"]).status == 0)
         _ = try #require(watched.output.wait(for: "by lane"))
-        let told = try nodes[0].ask(["broadcast", "--text", "by gossip"])
+        let told = try nodes[0].ask(["broadcast", "--text", "for all"])
         #expect(told.status == 0)
         #expect(told.output.split(separator: "\n").last?.hasSuffix(" 1") == true)
-        _ = try #require(watched.output.wait(for: "by gossip"))
+        _ = try #require(watched.output.wait(for: "for all"))
         #expect(try followed.waitForExit() == 0)
         let rows = followed.output.waitForEnd().split(separator: "\n")
         #expect(rows.count == 3)
         let words = rows.dropFirst().map { $0.split(separator: " ").dropFirst(2) }
         #expect(
             words == [
-                ["node1", "lane", "7", "by", "lane"], ["node1", "packet", "9", "by", "gossip"],
+                ["node1", "lane", "7", "by", "lane"], ["node1", "lane", "7", "for", "all"],
             ]
         )
         watched.send(signal: SIGINT)

@@ -48,7 +48,7 @@ struct CallRoute: Sendable {
             let outcome = await order.reply(atMost: broker.bodyLimit, by: access.call)
             responder.complete {
                 if case .ended(.unknownMember) = outcome {
-                    return access.roster.problem(withMissing: [member]).response
+                    return access.roster.problem(withMissing: member).response
                 }
                 return Self.response(to: outcome, method, member)
             }

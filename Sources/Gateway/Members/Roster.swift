@@ -113,6 +113,12 @@ final class Roster: Sendable {
         return snapshot.member(named: snapshot.localName)
     }
 
+    /// Why a member that the node's table lacks was not called.
+    func problem(withMissing name: String) -> Problem {
+        do { _ = try member(named: name) } catch { return error }
+        return .membersNotAlive([name])
+    }
+
     /// Why nothing was sent to these names, which the node's table lacks.
     func problem(withMissing names: [String]) -> Problem {
         let roster = soFar
