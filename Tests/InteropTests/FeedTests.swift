@@ -80,7 +80,8 @@ extension RealPrograms {
         {
             // The profile's two copies could both go to go1. Of twelve, swift2 gets several.
             let first = try NodeProcess.local("swift1", ["--retransmit-mult", "12"])
-            let second = try NodeProcess.local("swift2", ["--join", first.address])
+            // Without lanes, so that the broadcast is gossiped.
+            let second = try NodeProcess.local("swift2", ["--join", first.address, "--no-lanes"])
             let go = try GoPeer.start("go1", ["-join", first.address])
             try second.sees(alive: "go1", "swift1", "swift2")
             try first.sees(alive: "go1", "swift1", "swift2")
