@@ -167,7 +167,7 @@ extension PingctlError {
         case .notUTF8(let path): "\(path) is not UTF-8; save the file in UTF-8"
         case .invalidTemplate(let source, let reason): "\(source): \(reason)"
         case .membersUnknown(let node):
-            "\(node) has not found its cluster yet, so nothing was written; try again, or see "
+            "\(node) has not found its cluster yet, so nothing was done; try again, or see "
                 + "pingctl status"
         case .homeless:
             "the folder for contexts is unknown; set HOME or XDG_CONFIG_HOME"

@@ -76,6 +76,16 @@ import Wire
         #expect(Self.shown(serf.merge(userState: Self.state(1..<5), at: Self.later)) == [0, 4])
     }
 
+    @Test func `a member that has restarted while this node was down gives it only later events`() {
+        var peer = SerfParticipant(Sample.announcement(1), settings: .init(), seed: 1, at: .origin)
+        peer.continueEvents(from: 4, at: .origin)
+        for time in 1..<6 as Range<UInt64> { _ = peer.receive(Self.event(time), at: .origin) }
+        var serf = Self.started()
+        #expect(Self.shown(serf.merge(userState: peer.userState, at: .origin)) == [4, 5])
+        let outputs = serf.merge(userState: Self.state(1..<6), at: Self.later)
+        #expect(Self.shown(outputs).allSatisfy { $0 == 0 })
+    }
+
     @Test func `the first events of a cluster are new, also if a state comes before gossip`() {
         var serf = Self.started()
         _ = serf.merge(userState: Self.state(1..<1), at: .origin)

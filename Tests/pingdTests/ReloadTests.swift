@@ -239,6 +239,10 @@ import Testing
         #expect(try reload("http-allow: send\n") == 0)
         #expect(try node.ask("/members").hasSuffix(" 403"))
         #expect(throws: StartFailure.self) { try Invocation(["--reload", "0"]) }
+        let other = try TestProgram(installed: "sleep").start(["600"])
+        #expect(
+            try TestProgram("pingd").run(["--reload", "\(other.pid)"]).errors.contains("not pingd")
+        )
     }
 
     @Test func `a request during a reload gets the result of the next one`() {

@@ -24,6 +24,8 @@ struct NodeFigures: Sendable {
     var name: String
     /// `nil` counts as ready.
     var readiness: Node.Readiness?
+    /// Whether the roster is complete.
+    var knowsMembers = true
     var uptime: Duration = .zero
     var healthScore = 0
     /// Whether members have fallen silent lately, which worsens the health score as well.

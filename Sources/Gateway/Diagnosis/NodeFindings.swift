@@ -22,10 +22,21 @@ enum NodeFindings {
         ].flatMap { $0 }
     }
 
+    private static func searching(_ node: NodeFigures) -> FindingBody {
+        FindingBody(
+            .notJoined,
+            .warning,
+            of: node.name,
+            "\(node.name) has just started, and is still looking for the members of its cluster.",
+            advice: "Ask again in a few seconds.",
+            evidence: []
+        )
+    }
+
     private static func joining(_ node: NodeFigures) -> [FindingBody] {
         guard let readiness = node.readiness, !readiness.isReady, !readiness.isLeaving,
             node.uptime > joinTime
-        else { return [] }
+        else { return node.knowsMembers ? [] : [searching(node)] }
         let reasons = readiness.joinFailures.map { "\($0)." }
         let summary = "\(node.name) has reached no member of its cluster since its start."
         return [

@@ -42,6 +42,7 @@ struct SelfExamination: Sendable {
         var figures = NodeFigures(name: report.name)
         let readiness = access.readiness()
         figures.readiness = readiness
+        figures.knowsMembers = roster.isComplete
         figures.uptime = report.uptime
         figures.healthScore = report.healthScore
         figures.hasSilentMembers = troubles.contains { now - $0.since < Self.silenceMemory }

@@ -24,8 +24,8 @@ struct EventContinuity: Sendable {
 
     /// What follows from another member's state.
     enum Verdict: Equatable, Sendable {
-        /// No event before this time is to be delivered.
-        case begin(at: UInt64)
+        /// No event before this time is to be delivered; `hasGap` if the node may be owed some.
+        case begin(at: UInt64, hasGap: Bool)
         /// Events of the state may be new, though their times are before that beginning.
         case missed
         /// The events of the state must wait; those before this time may be old.
@@ -67,8 +67,14 @@ struct EventContinuity: Sendable {
     /// Judges the state of another member.
     ///
     /// - `eventTime`: that member's event clock.
+    /// - `oldest`: the time of its oldest event.
     /// - `knowsThisNode`: whether the state names this node, as after a restart.
-    mutating func hearState(eventTime: UInt64, knowsThisNode: Bool, at now: Instant) -> Verdict? {
+    mutating func hearState(
+        eventTime: UInt64,
+        oldest: UInt64?,
+        knowsThisNode: Bool,
+        at now: Instant
+    ) -> Verdict? {
         let hasEvents = eventTime > 1
         switch past {
         case .known: return nil
@@ -77,8 +83,11 @@ struct EventContinuity: Sendable {
             return hasEvents && eventTime < unchecked ?? 0 ? .missed : nil
         case .unknown:
             past = hasEvents ? .known : .empty(until: now + Self.emptyLifetime)
-            // A new member delivers the events that its cluster still has.
-            return begin(at: eventTime, skipsEarlier: knowsThisNode)
+            if knowsThisNode { return begin(at: eventTime) }
+            // This node is new, or that member has restarted while it was down. Either way, the
+            // events of that member are news, and older ones of other members may not be.
+            unchecked = eventTime
+            return .begin(at: min(oldest ?? eventTime, eventTime), hasGap: false)
         case .empty(let end):
             if now >= end || hasEvents { past = .known }
             guard now < end, hasEvents, knowsThisNode, earliestHeard > 1 else { return nil }
@@ -87,14 +96,14 @@ struct EventContinuity: Sendable {
         case .doubtful(let time, let end):
             guard now >= end || earliestHeard <= 1 else { return .wait(before: time) }
             past = .known
-            return begin(at: time, skipsEarlier: true)
+            return begin(at: time)
         }
     }
 
-    private mutating func begin(at time: UInt64, skipsEarlier: Bool) -> Verdict {
+    private mutating func begin(at time: UInt64) -> Verdict {
         let beginning = max(1, min(time, earliestHeard))
         unchecked = max(unchecked ?? 0, beginning)
-        return .begin(at: skipsEarlier ? beginning : 1)
+        return .begin(at: beginning, hasGap: beginning > 1)
     }
 
     /// Whether a time has left the buffer's reach without an event: every time has at least one.

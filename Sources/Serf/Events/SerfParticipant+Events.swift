@@ -55,7 +55,7 @@ extension SerfParticipant {
         guard eventClock.witness(event.time) else { throw .impossibleTime }
         checkForMissedEvents()
         let isOwed = event.time >= leastEventTime
-        // Earlier events are remembered too, to recognise them, and for members that lack them.
+        // Earlier events are remembered too, so that they are not taken for missed ones.
         guard isOwed || continuity != nil else { throw .tooOld }
         try events.insert(
             EventContent(name: event.name, payload: event.payload),
@@ -91,15 +91,19 @@ extension SerfParticipant {
 
     /// Returns false if it is too early to tell whether the events of the state are new.
     private mutating func follow(_ state: ExchangedState, at now: Instant) -> Bool {
-        let time = min(state.eventTime, eventClock.time)
-        let knowsThisNode = state.statusTimes[name] != nil
-        switch continuity?.hearState(eventTime: time, knowsThisNode: knowsThisNode, at: now) {
+        let verdict = continuity?.hearState(
+            eventTime: min(state.eventTime, eventClock.time),
+            oldest: state.events.lazy.compactMap { $0?.time }.min(),
+            knowsThisNode: state.statusTimes[name] != nil,
+            at: now
+        )
+        switch verdict {
         case nil: break
         case .missed?: reportMissedEvents()
-        case .begin(let time)?:
+        case .begin(let time, let hasGap)?:
             leastEventTime = max(leastEventTime, time)
             outputs.append(.eventsBegin(at: time))
-            if time > 1 { reportMissedEvents() }
+            if hasGap { reportMissedEvents() }
         case .wait(let time)?:
             outputs.append(.eventsBegin(at: time))
             return false

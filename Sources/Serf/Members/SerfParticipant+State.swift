@@ -22,7 +22,9 @@ extension SerfParticipant {
         }
         state.leftMembers = table.values.filter { $0.status == .left }.map(\.name).sorted()
         state.events = events.slots.map { slot in
-            slot.map { EventsOfTime(time: $0.time, $0.contents) }
+            // Events from before this node's start would be news to a member that has restarted.
+            guard let slot, continuity == nil || slot.time >= leastEventTime else { return nil }
+            return EventsOfTime(time: slot.time, slot.contents)
         }
         return state
     }

@@ -243,6 +243,8 @@ extension GapBody {
             }
         return switch reason {
         case "forgotten": "\(loss), because the node keeps only the newest"
+        // The numbers of two runs are far apart, and most between them were never used.
+        case "restarted" where last != first: "events may be lost, because the node has restarted"
         case "restarted": "\(loss), because the node has restarted"
         case "too-slow": "\(loss), because this program read too slowly"
         case "unknown-number": "the node has no event with this number; it shows new ones"

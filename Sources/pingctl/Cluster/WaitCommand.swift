@@ -85,6 +85,9 @@ struct WaitCommand: GatewayCommand {
         }
         let alive = Set(list.members.map(\.name))
         let away = member.filter { !alive.contains($0) }
-        return away.isEmpty ? nil : "not alive: \(away.joined(separator: ", "))"
+        guard away.isEmpty else { return "not alive: \(away.joined(separator: ", "))" }
+        // What follows would be refused, if only for seconds.
+        let isSearching = list.complete == false && list.counts.alive > 1
+        return isSearching ? "the node is still looking for members" : nil
     }
 }

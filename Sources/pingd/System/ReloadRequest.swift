@@ -15,7 +15,7 @@ struct ReloadRequest: Equatable, Sendable {
     private static let (asking, reloaded, failed): (Int32, Int32, Int32) = (0x7069_6E67, 1, 2)
     /// The `si_code` of a signal that has a value.
     private static let queued = Int32(SI_QUEUE)
-    private static let patienceSeconds: Int = 30
+    private static let timeoutSeconds: Int = 30
 
     /// The process that waits.
     let sender: pid_t
@@ -29,6 +29,7 @@ struct ReloadRequest: Equatable, Sendable {
     ///
     /// Call this before a second thread starts, which could take the answer.
     static func send(to process: pid_t) throws(StartFailure) {
+        try refuseOtherProgram(process)
         var signals = sigset_t()
         sigemptyset(&signals)
         sigaddset(&signals, answerSignal)
@@ -40,7 +41,7 @@ struct ReloadRequest: Equatable, Sendable {
                 exitStatus: .nobodyReached
             )
         }
-        let end = ContinuousClock.now + .seconds(patienceSeconds)
+        let end = ContinuousClock.now + .seconds(timeoutSeconds)
         while ContinuousClock.now < end {
             var info = siginfo_t()
             var second = timespec(tv_sec: 1, tv_nsec: 0)
@@ -51,10 +52,29 @@ struct ReloadRequest: Equatable, Sendable {
             throw .configuration("the reload failed; see the node's log for the reason")
         }
         throw StartFailure(
-            sentence: "process \(process) has not answered within \(patienceSeconds) s; see its "
+            sentence: "process \(process) has not answered within \(timeoutSeconds) s; see its "
                 + "log for the result",
             exitStatus: .nobodyReached
         )
+    }
+
+    /// Throws if the process has another name than this one: SIGHUP ends most programs.
+    private static func refuseOtherProgram(_ process: pid_t) throws(StartFailure) {
+        guard let other = name(of: process), other != name(of: getpid()) else { return }
+        throw StartFailure(
+            sentence: "process \(process) is not pingd; give the id of a pingd (--reload)",
+            exitStatus: .nobodyReached
+        )
+    }
+
+    /// `nil` if there is no such process, or it is hidden from this user.
+    private static func name(of process: pid_t) -> [UInt8]? {
+        let descriptor: Int32 = open("/proc/\(process)/comm", O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return nil }
+        defer { close(descriptor) }
+        var bytes = [UInt8](repeating: 0, count: 32)
+        let count: Int = read(descriptor, &bytes, bytes.count)
+        return count > 0 ? Array(bytes.prefix(count)) : nil
     }
 }
 
