@@ -54,7 +54,7 @@ import Testing
         for file in try FileManager.default.subpathsOfDirectory(atPath: folder.path)
         where file.hasSuffix(".swift") {
             let source = try Self.text("Sources/Gateway/\(file)")
-            for match in source.matches(of: #/\.on\(\.(\w+), "([^"]+)", for: \.\w+\)/#) {
+            for match in source.matches(of: #/\.on\(\.(\w+), "([^"]+)", for: \.\w+,/#) {
                 routes.insert("\(match.1) \(match.2)")
             }
             for match in source.matches(of: #/\.onStreamed\("([^"]+)", only: \.(\w+)/#) {

@@ -122,16 +122,16 @@ import Testing
     }
 
     @Test func `a claim has one end, by its answer or by its deadline`() async {
-        let answered = await Idempotency.response { responder in
+        let answered = await Reply.response { responder in
             responder.complete { Response(.ok) }
             responder.complete { Response(.accepted) }
             return .later(deadline: .seconds(600)) { Response(.serviceUnavailable) }
         }
-        #expect(answered.0.status == .ok && answered.isInTime)
-        let late = await Idempotency.response { _ in
+        #expect(answered?.response.status == .ok && answered?.isInTime == true)
+        let late = await Reply.response { _ in
             .later(deadline: .milliseconds(1)) { Response(.serviceUnavailable) }
         }
-        #expect(late.0.status == .serviceUnavailable && !late.isInTime)
+        #expect(late?.response.status == .serviceUnavailable && late?.isInTime == false)
     }
 
     @Test func `a refusal that did nothing leaves the key free`() async throws {

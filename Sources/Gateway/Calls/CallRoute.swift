@@ -9,20 +9,15 @@ import Messaging
 ///
 /// With `near` or tags in the query, `*` stands for the nearest member that has them.
 struct CallRoute: Sendable {
-    /// How much longer than the call's timeout the node may take to answer.
-    private static let grace: Duration = .seconds(2)
-
     let access: NodeAccess
     let broker: CallBroker
     let admission: AccessControl
 
     func add(to router: inout Router) {
-        router.on(.post, "/rpc/{member}/{method}", for: .send) { request, responder in
-            Reply { () throws(Problem) in try call(request, responder) }
-        }
+        router.on(.post, "/rpc/{member}/{method}", for: .send, handle: call)
     }
 
-    private func call(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func call(_ request: Request) throws(Problem) -> Handling {
         let member = try member(for: request)
         let method = request.parameters["method"] ?? ""
         let timeout =
@@ -44,23 +39,13 @@ struct CallRoute: Sendable {
         }
         guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
         let order = CallOrder(member, method, body: request.body, timeout: timeout)
-        let call = Task { [access, broker] in
+        return .task(.node(after: timeout, cancelsWork: true)) { () async throws(Problem) in
             let outcome = await order.reply(atMost: broker.bodyLimit, by: access.call)
-            responder.complete {
-                if case .ended(.unknownMember) = outcome {
-                    return access.roster.problem(withMissing: member).response
-                }
-                return Self.response(to: outcome, method, member)
+            if case .ended(.unknownMember) = outcome {
+                throw access.roster.problem(withMissing: member)
             }
+            return Self.response(to: outcome, method, member)
         }
-        return .later(
-            deadline: timeout + Self.grace,
-            whenGone: { call.cancel() },
-            onDeadline: {
-                call.cancel()
-                return Problem.nodeUnresponsive.response
-            }
-        )
     }
 
     /// Returns the name of the member to call.

@@ -33,23 +33,15 @@ struct WorkerRoute: Sendable {
     func add(to router: inout Router) {
         switch work {
         case .calls:
-            router.on(.get, "/rpc/next", for: .send) { request, _ in take(for: request) }
-            router.on(.post, "/rpc/{id}/reply", for: .send) { request, _ in answer(request) }
+            router.on(.get, "/rpc/next", for: .send, handle: next)
+            router.on(.post, "/rpc/{id}/reply", for: .send, respond: reply)
         case .queries:
-            router.on(.get, "/queries/next", for: .send) { request, _ in take(for: request) }
-            router.on(.post, "/queries/{id}/answer", for: .send) { request, _ in answer(request) }
+            router.on(.get, "/queries/next", for: .send, handle: next)
+            router.on(.post, "/queries/{id}/answer", for: .send, respond: reply)
         }
     }
 
-    private func take(for request: Request) -> Reply {
-        Reply { () throws(Problem) in try next(request) }
-    }
-
-    private func answer(_ request: Request) -> Reply {
-        Reply { () throws(Problem) in .now(try reply(request)) }
-    }
-
-    private func next(_ request: Request) throws(Problem) -> Reply {
+    private func next(_ request: Request) throws(Problem) -> Handling {
         let query = request.query
         let known = [work.parameter, "wait", "lease"]
         for name in query.names where !known.contains(name) {

@@ -139,23 +139,25 @@ struct DashboardPage: Sendable {
 /// `GET /`: the dashboard.
 struct DashboardRoute: Sendable {
     func add(to router: inout Router) {
-        router.on(.get, "/", for: .read) { request, _ in
-            .now(DashboardPage.builtIn.response(to: request.fields))
-        }
+        router.on(.get, "/", for: .read, respond: page)
+    }
+
+    private func page(_ request: Request) -> Response {
+        DashboardPage.builtIn.response(to: request.fields)
     }
 }
 
 /// `GET /openapi.yaml`: the description of this API, from a file that is built in.
 struct DescriptionRoute: Sendable {
     func add(to router: inout Router) {
-        router.on(.get, "/openapi.yaml", for: .read) { _, _ in
-            .now(
-                Response(
-                    .ok,
-                    fields: ["Content-Type": "application/yaml", "Cache-Control": "no-cache"],
-                    body: EmbeddedFiles.openapi_yaml
-                )
-            )
-        }
+        router.on(.get, "/openapi.yaml", for: .read, respond: description)
+    }
+
+    private func description(_: Request) -> Response {
+        Response(
+            .ok,
+            fields: ["Content-Type": "application/yaml", "Cache-Control": "no-cache"],
+            body: EmbeddedFiles.openapi_yaml
+        )
     }
 }

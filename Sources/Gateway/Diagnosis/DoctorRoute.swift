@@ -17,9 +17,9 @@ final class DoctorRoute: Sendable {
     /// Requests that are carried out at the same time, since each asks the whole cluster.
     private static let roundsAtOnce = 2
     /// How long a member may take that does not answer pings either.
-    private static let patienceWithSilent = Duration.seconds(1)
+    private static let silentTimeout = Duration.seconds(1)
     /// How much longer than the members the node itself may take.
-    private static let grace = Duration.seconds(3)
+    private static let ownTimeout = Duration.seconds(3)
 
     private let examination: SelfExamination
     private let exchange: ViewExchange
@@ -31,34 +31,19 @@ final class DoctorRoute: Sendable {
     }
 
     func add(to router: inout Router) {
-        router.on(.get, "/doctor", for: .read) { [self] request, responder in
-            Reply { () throws(Problem) in
-                let timeout = try request.query.timeout(standard: .seconds(5))
-                guard rounds.add(1, ordering: .relaxed).newValue <= Self.roundsAtOnce else {
-                    rounds.subtract(1, ordering: .relaxed)
-                    throw .doctorIsBusy
-                }
-                let work = Task { [self] in
-                    let response = await response(within: timeout)
-                    rounds.subtract(1, ordering: .relaxed)
-                    responder.complete { response }
-                }
-                return .later(
-                    deadline: timeout + Self.grace,
-                    whenGone: { work.cancel() },
-                    onDeadline: { Problem.nodeNotReached.response }
-                )
-            }
-        }
+        router.on(.get, "/doctor", for: .read, handle: doctor)
     }
 
-    private func response(within timeout: Duration) async -> Response {
-        do throws(Problem) {
-            let found = try await examination.examine()
-            let body = await examine(found, within: timeout)
+    private func doctor(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(5))
+        let deadline = Deadline(timeout + Self.ownTimeout, or: .nodeNotReached, cancelsWork: true)
+        return .task(deadline) { [self] () async throws(Problem) in
+            defer { rounds.subtract(1, ordering: .relaxed) }
+            guard rounds.add(1, ordering: .relaxed).newValue <= Self.roundsAtOnce else {
+                throw .doctorIsBusy
+            }
+            let body = await examine(try await examination.examine(), within: timeout)
             return Response(json: body, capacity: 2_048)
-        } catch {
-            return error.response
         }
     }
 
@@ -110,7 +95,7 @@ final class DoctorRoute: Sendable {
             var waiting = names.makeIterator()
             func askNext() {
                 guard let name = waiting.next() else { return }
-                let limit = silent.contains(name) ? min(share, Self.patienceWithSilent) : share
+                let limit = silent.contains(name) ? min(share, Self.silentTimeout) : share
                 let left = min(limit, end - MonotonicClock.now)
                 group.addTask { [exchange] in
                     guard left > .zero else {
@@ -145,7 +130,7 @@ final class DoctorRoute: Sendable {
 struct WitnessInquiry: Sendable {
     /// Witnesses that are asked for one answer to a client.
     private static let limit = 3
-    private static let patience = Duration.seconds(1)
+    private static let timeout = Duration.seconds(1)
 
     let exchange: ViewExchange
     let history: MemberHistory
@@ -164,7 +149,7 @@ struct WitnessInquiry: Sendable {
         await withTaskGroup(of: ViewExchange.Answer.self) { group in
             for name in witnesses {
                 group.addTask { [exchange] in
-                    await exchange.ask(name, knowing: known, digest, within: Self.patience)
+                    await exchange.ask(name, knowing: known, digest, within: Self.timeout)
                 }
             }
             for await case .view(let witness) in group {

@@ -22,7 +22,7 @@ struct SelfExamination: Sendable {
     /// Members that have fallen silent within this time may explain a poor health score.
     private static let silenceMemory: Int64 = 5 * 60_000
     /// How long the node's thread, and the journal's, may take to answer.
-    private static let patience = Duration.seconds(1)
+    private static let timeout = Duration.seconds(1)
 
     let access: NodeAccess
     let history: MemberHistory
@@ -90,7 +90,7 @@ struct SelfExamination: Sendable {
         let (answers, continuation) = AsyncStream<Value?>.makeStream()
         ask { continuation.yield($0) }
         let alarm = Task {
-            try await Task.sleep(for: patience)
+            try await Task.sleep(for: timeout)
             continuation.yield(nil)
         }
         defer { alarm.cancel() }

@@ -8,38 +8,22 @@ import Reactor
 
 /// `GET /status`: whether anything is wrong, as this node sees it.
 struct StatusRoute: Sendable {
-    private static let patience = Duration.seconds(5)
+    private static let deadline = Deadline(.seconds(5), or: .nodeNotReached, cancelsWork: true)
 
     let examination: SelfExamination
     let witnesses: WitnessInquiry
     let version: String
 
     func add(to router: inout Router) {
-        router.on(.get, "/status", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                try request.query.allow()
-                let work = Task {
-                    let response = await self.response()
-                    responder.complete { response }
-                }
-                return .later(
-                    deadline: Self.patience,
-                    whenGone: { work.cancel() },
-                    onDeadline: { Problem.nodeNotReached.response }
-                )
-            }
-        }
+        router.on(.get, "/status", for: .read, within: Self.deadline, respond: status)
     }
 
-    private func response() async -> Response {
-        do throws(Problem) {
-            var found = try await examination.examine()
-            found.troubles = await witnesses.explain(found.troubles, in: found.roster)
-            let body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
-            return Response(json: body, capacity: 1_024)
-        } catch {
-            return error.response
-        }
+    private func status(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        var found = try await examination.examine()
+        found.troubles = await witnesses.explain(found.troubles, in: found.roster)
+        let body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
+        return Response(json: body, capacity: 1_024)
     }
 }
 

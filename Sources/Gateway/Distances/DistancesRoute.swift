@@ -17,50 +17,28 @@ import Wire
 /// nodes are asked for theirs.
 struct DistancesRoute: Sendable {
     /// How long another member may take to answer.
-    private static let patience = Duration.seconds(5)
-    private static let grace = Duration.seconds(1)
+    private static let timeout = Duration.seconds(5)
     /// Bytes of another member's answer.
     private static let answerBytes = 16 << 10
 
     let access: NodeAccess
 
     func add(to router: inout Router) {
-        router.on(.get, "/coordinates", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                try request.query.allow()
-                return reply(by: responder) { () async throws(Problem) in
-                    Response(json: try await list)
-                }
-            }
-        }
-        router.on(.get, "/rtt", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                let pair = try MemberPair(request, in: access.roster.complete())
-                return reply(by: responder) { () async throws(Problem) in
-                    Response(json: try await roundTrip(of: pair))
-                }
-            }
-        }
+        // Two members may be asked, one after the other.
+        let time = Self.timeout * 2 + .seconds(1)
+        let deadline = Deadline(time, or: .nodeNotReached, cancelsWork: true)
+        router.on(.get, "/coordinates", for: .read, within: deadline, respond: distances)
+        router.on(.get, "/rtt", for: .read, within: deadline, respond: distance)
     }
 
-    private func reply(
-        by responder: Responder,
-        _ make: @escaping @Sendable () async throws(Problem) -> Response
-    ) -> Reply {
-        let work = Task {
-            let response: Response
-            do throws(Problem) {
-                response = try await make()
-            } catch {
-                response = error.response
-            }
-            responder.complete { response }
-        }
-        return .later(
-            deadline: Self.patience * 2 + Self.grace,
-            whenGone: { work.cancel() },
-            onDeadline: { Problem.nodeNotReached.response }
-        )
+    private func distances(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        return Response(json: try await list)
+    }
+
+    private func distance(_ request: Request) async throws(Problem) -> Response {
+        let pair = try MemberPair(request, in: access.roster.complete())
+        return Response(json: try await roundTrip(of: pair))
     }
 
     // MARK: From this node
@@ -151,7 +129,7 @@ struct DistancesRoute: Sendable {
             member,
             NodeReads.method,
             body: Array(target.utf8),
-            timeout: Self.patience
+            timeout: Self.timeout
         )
         let outcome = await order.reply(atMost: Self.answerBytes, by: access.call)
         guard case .replied(.ok, let bytes) = outcome, let answer = RemoteAnswer(bytes),

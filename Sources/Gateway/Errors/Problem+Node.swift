@@ -201,3 +201,19 @@ extension Problem {
         retry: .afterOneSecond
     )
 }
+
+extension Problem {
+    /// Runs work with the journal, and throws its failure as a problem.
+    static func fromJournal<Value>(
+        _ work: () async throws(JournalError) -> Value
+    ) async throws(Problem) -> Value {
+        do { return try await work() } catch { throw .journal(error) }
+    }
+}
+
+extension JournalStore {
+    /// Performs an operation for a route.
+    func answer<Answer>(to operation: JournalOperation<Answer>) async throws(Problem) -> Answer {
+        do { return try await perform(operation) } catch { throw .journal(error) }
+    }
+}

@@ -11,14 +11,11 @@ struct EventsRoute: Sendable {
     let feed: Feed
 
     func add(to router: inout Router) {
-        router.on(.get, "/events", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                stream(try EventsQuery(request.query, request.fields))
-            }
-        }
+        router.on(.get, "/events", for: .read, handle: stream)
     }
 
-    private func stream(_ query: EventsQuery) -> Reply {
+    private func stream(_ request: Request) throws(Problem) -> Handling {
+        let query = try EventsQuery(request.query, request.fields)
         let (place, gap) = feed.start(after: query.after)
         let head = Response(
             .ok,

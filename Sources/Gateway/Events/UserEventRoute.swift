@@ -10,9 +10,6 @@ import Wire
 
 /// `POST /events/{name}`: sends a user event to all members; the body is its payload.
 struct UserEventRoute: Sendable {
-    /// How long the node, or the journal, may take to answer.
-    private static let timeout: Duration = .seconds(2)
-
     let access: NodeAccess
     let feed: Feed
     /// For clusters without Serf.
@@ -21,12 +18,10 @@ struct UserEventRoute: Sendable {
     let keys: Idempotency
 
     func add(to router: inout Router) {
-        router.on(.post, "/events/{name}", for: .send) { request, responder in
-            Reply { () throws(Problem) in try send(request, responder) }
-        }
+        router.on(.post, "/events/{name}", for: .send, handle: send)
     }
 
-    private func send(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func send(_ request: Request) throws(Problem) -> Handling {
         let name = try EventName.read(request)
         try request.query.allow("coalesce")
         guard let coalesces = Bool(try request.query.single("coalesce") ?? "false") else {
@@ -42,30 +37,22 @@ struct UserEventRoute: Sendable {
         if access.serf == nil, event.payload.count > feed.limits.eventPayloadBytes {
             throw .payloadTooLarge(limit: feed.limits.eventPayloadBytes)
         }
-        let deadline = Self.timeout + (access.serf == nil ? .zero : SerfEventSender.longestWait)
-        return try keys.once(request, responder, patience: deadline) { responder in
-            if access.serf == nil, outbox.isPrepared {
-                return Reply { () throws(Problem) in .now(try sendOverLanes(event)) }
-            }
-            Task {
-                let response = await prepareAndSend(event)
-                responder.complete { response }
-            }
-            return .later(deadline: deadline) { Problem.nodeUnresponsive.response }
+        let deadline = Deadline.node(
+            after: access.serf == nil ? .zero : SerfEventSender.longestWait
+        )
+        return try keys.once(request, within: deadline.time) { () throws(Problem) in
+            if access.serf == nil, outbox.isPrepared { return .now(try sendOverLanes(event)) }
+            return .task(deadline) { () async throws(Problem) in try await prepareAndSend(event) }
         }
     }
 
-    private func prepareAndSend(_ event: UserEvent) async -> Response {
-        do throws(Problem) {
-            let others = try access.roster.complete().otherLiveMembers.count
-            guard access.serf == nil else {
-                return Self.response(to: event, members: others, time: try await gossip.send(event))
-            }
-            await outbox.prepare()
-            return try sendOverLanes(event)
-        } catch {
-            return error.response
+    private func prepareAndSend(_ event: UserEvent) async throws(Problem) -> Response {
+        let others = try access.roster.complete().otherLiveMembers.count
+        guard access.serf == nil else {
+            return Self.response(to: event, members: others, time: try await gossip.send(event))
         }
+        await outbox.prepare()
+        return try sendOverLanes(event)
     }
 
     private func sendOverLanes(_ event: UserEvent) throws(Problem) -> Response {

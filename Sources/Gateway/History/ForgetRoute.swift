@@ -16,16 +16,13 @@ import Wire
 struct ForgetRoute: Sendable {
     /// The method by which nodes ask each other (docs/lane-protocol.md §8).
     static let method = "pingd.forget"
-    private static let grace: Duration = .seconds(2)
     private static let nameBytes = 4_096
 
     let access: NodeAccess
     let history: MemberHistory
 
     func add(to router: inout Router) {
-        router.on(.post, "/members/{name}/forget", for: .operate) { request, responder in
-            Reply { () throws(Problem) in try forget(request, responder) }
-        }
+        router.on(.post, "/members/{name}/forget", for: .operate, handle: forget)
     }
 
     /// Has the node answer the calls of other members with a `MemberHistory.Removal`.
@@ -43,21 +40,19 @@ struct ForgetRoute: Sendable {
         return removal
     }
 
-    private func forget(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func forget(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a request to forget a member")
         let name = request.parameters["name"] ?? ""
         let snapshot = try access.roster.complete()
         let removal = remove(name)
         guard removal != .alive else { throw .memberAlive(name) }
-        Task {
+        return .task(.node(after: timeout)) {
             let isPruned = await prune(name)
             var answers = await askOthers(in: snapshot, to: name, within: timeout)
             answers[snapshot.localName] = .done(isPruned ? .removed : removal)
-            let response = response(name, answers)
-            responder.complete { response }
+            return response(name, answers)
         }
-        return .later(deadline: timeout + Self.grace) { Problem.nodeUnresponsive.response }
     }
 
     /// Has everybody in a Serf cluster forget the member; returns false if Serf does not know it

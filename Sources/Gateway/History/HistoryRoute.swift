@@ -12,15 +12,11 @@ struct HistoryRoute: Sendable {
     let history: MemberHistory
 
     func add(to router: inout Router) {
-        router.on(.get, "/history", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                let filter = try HistoryFilter(request.query, now: history.now)
-                return .now(try list(filter))
-            }
-        }
+        router.on(.get, "/history", for: .read, respond: list)
     }
 
-    private func list(_ filter: HistoryFilter) throws(Problem) -> Response {
+    private func list(_ request: Request) throws(Problem) -> Response {
+        let filter = try HistoryFilter(request.query, now: history.now)
         let (entries, last) = history.page(filter)
         if entries.isEmpty, let name = filter.member { try requireKnown(name) }
         // A `HistoryBody`, whose entries are written already.

@@ -15,57 +15,41 @@ struct ConsumersRoute: Sendable {
     let consumers: ConsumerQueue?
 
     func add(to router: inout Router) {
-        router.on(.post, "/messages/ack", for: .send) { request, responder in
-            Reply { () throws(Problem) in
-                let ack = try AckRequest(request)
-                let consumers = try required()
-                return .fromJournal(responder) { () throws(JournalError) in
-                    let unknown = try await consumers.acknowledge(ack.sequences, by: ack.consumer)
-                    let acknowledged = ack.sequences.count - unknown.count
-                    return Response(
-                        json: AckResultBody(acknowledged: acknowledged, unknown: unknown)
-                    )
-                }
-            }
-        }
-        router.on(.get, "/consumers", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                try request.query.allow()
-                return try perform(.consumers(), responder) { consumers in
-                    Response(
-                        json: ConsumersBody(consumers: consumers.map { ConsumersBody.Consumer($0) })
-                    )
-                }
-            }
-        }
-        router.on(.delete, "/consumers/{name}", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let name = request.parameters["name"] ?? ""
-                return try perform(.deleteConsumer(name), responder) { existed in
-                    existed ? Response(.noContent) : Problem.noSuchConsumer(name).response
-                }
-            }
-        }
-        router.on(.get, "/messages/dead", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                try deadLetters(request.query, responder)
-            }
-        }
-        router.on(.delete, "/messages/dead/{number}", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let text = request.parameters["number"] ?? ""
-                let number = try SequenceNumber.read(text, field: "number")
-                return try perform(.deleteDeadLetter(number), responder) { existed in
-                    existed ? Response(.noContent) : Problem.noSuchDeadLetter(number).response
-                }
-            }
-        }
+        let limit = Deadline.journal()
+        router.on(.post, "/messages/ack", for: .send, within: limit, respond: acknowledge)
+        router.on(.get, "/consumers", for: .read, within: limit, respond: list)
+        router.on(.delete, "/consumers/{name}", for: .operate, within: limit, respond: delete)
+        router.on(.get, "/messages/dead", for: .read, within: limit, respond: deadLetters)
+        router.on(.delete, "/messages/dead/{number}", for: .operate, within: limit, respond: drop)
     }
 
-    private func deadLetters(
-        _ query: Query,
-        _ responder: Responder
-    ) throws(Problem) -> Reply {
+    private func acknowledge(_ request: Request) async throws(Problem) -> Response {
+        let (ack, consumers) = (try AckRequest(request), try required())
+        let unknown = try await Problem.fromJournal { () async throws(JournalError) in
+            try await consumers.acknowledge(ack.sequences, by: ack.consumer)
+        }
+        let acknowledged = ack.sequences.count - unknown.count
+        return Response(json: AckResultBody(acknowledged: acknowledged, unknown: unknown))
+    }
+
+    private func list(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        let consumers = try await required().journal.answer(to: .consumers())
+        return Response(
+            json: ConsumersBody(consumers: consumers.map { ConsumersBody.Consumer($0) })
+        )
+    }
+
+    private func delete(_ request: Request) async throws(Problem) -> Response {
+        let name = request.parameters["name"] ?? ""
+        guard try await required().journal.answer(to: .deleteConsumer(name)) else {
+            throw .noSuchConsumer(name)
+        }
+        return Response(.noContent)
+    }
+
+    private func deadLetters(_ request: Request) async throws(Problem) -> Response {
+        let query = request.query
         try query.allow("consumer", "after", "limit")
         let consumer = try query.single("consumer").map { text throws(Problem) in
             try ConsumerName.read(text, field: "consumer")
@@ -77,60 +61,24 @@ struct ConsumersRoute: Sendable {
             limit: try MessagesQuery.limit(query) ?? 100,
             payloadBytes: MessagesRoute.payloadBytes
         )
-        return try perform(operation, responder) { letters in
-            let payloads = letters.reduce(0) { $0 + $1.message.payload.count }
-            let body = DeadLettersBody(letters: letters.map { DeadLettersBody.Letter($0) })
-            let capacity = 128 + 256 * letters.count + 3 * payloads
-            return Response(json: body, capacity: capacity)
+        let letters = try await required().journal.answer(to: operation)
+        let payloads = letters.reduce(0) { $0 + $1.message.payload.count }
+        let body = DeadLettersBody(letters: letters.map { DeadLettersBody.Letter($0) })
+        return Response(json: body, capacity: 128 + 256 * letters.count + 3 * payloads)
+    }
+
+    /// Deletes a dead letter.
+    private func drop(_ request: Request) async throws(Problem) -> Response {
+        let number = try SequenceNumber.read(request.parameters["number"] ?? "", field: "number")
+        guard try await required().journal.answer(to: .deleteDeadLetter(number)) else {
+            throw .noSuchDeadLetter(number)
         }
+        return Response(.noContent)
     }
 
     private func required() throws(Problem) -> ConsumerQueue {
         guard let consumers else { throw .noJournal }
         return consumers
-    }
-
-    private func perform<Answer>(
-        _ operation: JournalOperation<Answer>,
-        _ responder: Responder,
-        _ response: @escaping @Sendable (Answer) -> Response
-    ) throws(Problem) -> Reply {
-        let journal = try required().journal
-        return .fromJournal(responder) { () throws(JournalError) in
-            response(try await journal.perform(operation))
-        }
-    }
-}
-
-extension Reply {
-    /// How long the journal may take to answer.
-    static let journalPatience: Duration = .seconds(5)
-
-    /// Answers with the response of `work`, or with the journal's error.
-    ///
-    /// - `wait`: how long `work` may wait before it asks the journal for the last time.
-    /// - `endsWithClient`: whether `work` is cancelled when the client leaves.
-    static func fromJournal(
-        _ responder: Responder,
-        after wait: Duration = .zero,
-        endsWithClient: Bool = false,
-        _ work: @escaping @Sendable () async throws(JournalError) -> Response
-    ) -> Reply {
-        let task = Task {
-            let response: Response
-            do throws(JournalError) {
-                response = try await work()
-            } catch {
-                response = Problem.journal(error).response
-            }
-            responder.complete { response }
-        }
-        let cancel: @Sendable () -> Void = { task.cancel() }
-        return .later(
-            deadline: wait + journalPatience,
-            whenGone: endsWithClient ? cancel : nil,
-            onDeadline: { Problem.journalUnresponsive.response }
-        )
     }
 }
 

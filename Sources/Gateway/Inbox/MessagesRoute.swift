@@ -20,38 +20,36 @@ struct MessagesRoute: Sendable {
     let admission: AccessControl
 
     func add(to router: inout Router) {
-        router.on(.get, "/messages", for: .read) { request, responder in
-            Reply { () throws(Problem) in
-                if let wanted = try ConsumerQueue.Wanted(request.query) {
-                    return try lease(wanted, request, responder)
-                }
-                return list(try MessagesQuery(request.query), responder)
-            }
+        router.on(.get, "/messages", for: .read, handle: messages)
+    }
+
+    private func messages(_ request: Request) throws(Problem) -> Handling {
+        if let wanted = try ConsumerQueue.Wanted(request.query) {
+            return try lease(wanted, request)
         }
+        return list(try MessagesQuery(request.query))
     }
 
     /// Leases messages to a named consumer, which needs the permission to send.
-    private func lease(
-        _ wanted: ConsumerQueue.Wanted,
-        _ request: Request,
-        _ responder: Responder
-    ) throws(Problem) -> Reply {
+    private func lease(_ wanted: ConsumerQueue.Wanted, _ request: Request) throws(Problem)
+        -> Handling
+    {
         if let refusal = admission.refusal(of: .send, to: request) { throw refusal }
         guard let consumers else { throw .noJournal }
         // A response to HEAD has no body, so messages leased for it would be lost for a while.
         guard request.method != .head else { return .now(Self.response(Lease(), wanted)) }
-        return .fromJournal(
-            responder,
-            after: wanted.wait,
-            endsWithClient: wanted.wait > .zero
-        ) { () throws(JournalError) in
-            switch try await consumers.lease(wanted) {
+        let deadline = Deadline.journal(after: wanted.wait, cancelsWork: wanted.wait > .zero)
+        return .task(deadline) { () async throws(Problem) in
+            let outcome = try await Problem.fromJournal { () async throws(JournalError) in
+                try await consumers.lease(wanted)
+            }
+            switch outcome {
             case .leased(let lease):
                 var response = Self.response(lease, wanted)
                 response.whenLost = consumers.takingBack(lease, of: wanted.consumer)
                 return response
-            case .tooManyConsumers(let limit): return Problem.tooManyConsumers(limit).response
-            case nil: return Problem.tooManyWaiting.response
+            case .tooManyConsumers(let limit): throw .tooManyConsumers(limit)
+            case nil: throw .tooManyWaiting
             }
         }
     }
@@ -63,10 +61,12 @@ struct MessagesRoute: Sendable {
         return Response(json: json)
     }
 
-    private func list(_ query: MessagesQuery, _ responder: Responder) -> Reply {
+    private func list(_ query: MessagesQuery) -> Handling {
         if let history = feed.history(after: query.after, pings: query.pings) {
-            return .fromJournal(responder) { () throws(JournalError) in
-                Self.response(try await history.page(query))
+            return .task(.journal()) { () async throws(Problem) in
+                try await Problem.fromJournal { () async throws(JournalError) in
+                    Self.response(try await history.page(query))
+                }
             }
         }
         let first = read(query, after: query.after)

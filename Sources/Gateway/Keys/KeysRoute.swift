@@ -8,7 +8,8 @@ import HTTPServer
 ///
 /// The names of the keys do not reveal the keys.
 struct KeysRoute: Sendable {
-    private static let patience: Duration = .seconds(10)
+    /// How long this node may take to write its keyring.
+    private static let ownTimeout: Duration = .seconds(10)
 
     private let editor: KeyringEditor
     private let cluster: ClusterKeyrings
@@ -19,60 +20,43 @@ struct KeysRoute: Sendable {
     }
 
     func add(to router: inout Router) {
-        router.on(.get, "/keys", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                perform(.list, try KeysScope(request.query), responder)
-            }
-        }
-        router.on(.post, "/keys", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let scope = try KeysScope(request.query)
-                try request.requireJSON()
-                return perform(try KeyringChange(json: request.body), scope, responder)
-            }
-        }
-        router.on(.delete, "/keys", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let scope = try KeysScope(request.query, beside: "id")
-                guard let id = try request.query.single("id") else {
-                    throw .invalidRequest(
-                        field: "id",
-                        reason: "The parameter id is missing; write DELETE /keys?id=…. GET /keys "
-                            + "lists the ids."
-                    )
-                }
-                return perform(.remove(id: id), scope, responder)
-            }
-        }
+        router.on(.get, "/keys", for: .operate, handle: list)
+        router.on(.post, "/keys", for: .operate, handle: change)
+        router.on(.delete, "/keys", for: .operate, handle: remove)
     }
 
-    private func perform(
-        _ order: KeyringChange,
-        _ scope: KeysScope,
-        _ responder: Responder
-    ) -> Reply {
+    private func list(_ request: Request) throws(Problem) -> Handling {
+        perform(.list, in: try KeysScope(request.query))
+    }
+
+    private func change(_ request: Request) throws(Problem) -> Handling {
+        let scope = try KeysScope(request.query)
+        try request.requireJSON()
+        return perform(try KeyringChange(json: request.body), in: scope)
+    }
+
+    private func remove(_ request: Request) throws(Problem) -> Handling {
+        let scope = try KeysScope(request.query, beside: "id")
+        guard let id = try request.query.single("id") else {
+            throw .invalidRequest(
+                field: "id",
+                reason: "The parameter id is missing; write DELETE /keys?id=…. GET /keys lists the "
+                    + "ids."
+            )
+        }
+        return perform(.remove(id: id), in: scope)
+    }
+
+    private func perform(_ change: KeyringChange, in scope: KeysScope) -> Handling {
         guard case .cluster(let isForced, let timeout) = scope else {
-            editor.perform(order) { result in responder.complete { Self.response(to: result) } }
-            return .later(deadline: Self.patience) { Problem.nodeUnresponsive.response }
-        }
-        Task {
-            let response: Response
-            do throws(Problem) {
-                let body = try await cluster.perform(order, isForced: isForced, within: timeout)
-                response = Response(json: body)
-            } catch {
-                response = error.response
+            return .task(Deadline(Self.ownTimeout, or: .nodeUnresponsive)) {
+                () async throws(Problem) in Response(json: try await editor.perform(change))
             }
-            responder.complete { response }
         }
-        // The members are asked twice, and this node takes its own time.
-        return .later(deadline: timeout * 2 + Self.patience) { Problem.nodeUnresponsive.response }
-    }
-
-    private static func response(to result: Result<KeysBody, Problem>) -> Response {
-        switch result {
-        case .failure(let error): error.response
-        case .success(let body): Response(json: body)
+        // The members are asked twice.
+        let deadline = Deadline(timeout * 2 + Self.ownTimeout, or: .nodeUnresponsive)
+        return .task(deadline) { () async throws(Problem) in
+            Response(json: try await cluster.perform(change, isForced: isForced, within: timeout))
         }
     }
 }

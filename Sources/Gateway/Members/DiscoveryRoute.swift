@@ -16,14 +16,11 @@ struct DiscoveryRoute: Sendable {
     let server: ServerReference
 
     func add(to router: inout Router) {
-        router.on(.get, "/sd/prometheus", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                .now(try response(DiscoveryQuery(request.query)))
-            }
-        }
+        router.on(.get, "/sd/prometheus", for: .read, respond: targets)
     }
 
-    private func response(_ query: DiscoveryQuery) throws(Problem) -> Response {
+    private func targets(_ request: Request) throws(Problem) -> Response {
+        let query = try DiscoveryQuery(request.query)
         let snapshot = try roster.complete()
         let writer = MemberWriter(server)
         let displaced = Self.displacedMembers(of: snapshot, query, writer)

@@ -26,15 +26,11 @@ final class MembersRoute: Sendable {
     }
 
     func add(to router: inout Router) {
-        router.on(.get, "/members", for: .read) { [self] request, _ in
-            Reply { () throws(Problem) in try list(request) }
-        }
-        router.on(.get, "/members/{name}", for: .read) { [self] request, _ in
-            Reply { () throws(Problem) in .now(try single(request)) }
-        }
+        router.on(.get, "/members", for: .read, handle: list)
+        router.on(.get, "/members/{name}", for: .read, respond: single)
     }
 
-    private func list(_ request: Request) throws(Problem) -> Reply {
+    private func list(_ request: Request) throws(Problem) -> Handling {
         guard !request.query.isEmpty else {
             return .now(unchanged(request) ?? response(to: request, .all))
         }
@@ -148,16 +144,12 @@ struct ProbesRoute: Sendable {
     let access: NodeAccess
 
     func add(to router: inout Router) {
-        router.on(.get, "/probes", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                try request.query.allow("after")
-                let after = try request.query.sequenceNumber("after")
-                return .now(response(to: access.latestProbes(after)))
-            }
-        }
+        router.on(.get, "/probes", for: .read, respond: probes)
     }
 
-    private func response(to latest: LatestProbes.Page) -> Response {
+    private func probes(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow("after")
+        let latest = access.latestProbes(try request.query.sequenceNumber("after"))
         let probes = latest.probes.map { probe in
             ProbeBody(
                 number: probe.number,

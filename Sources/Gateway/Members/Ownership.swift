@@ -70,14 +70,12 @@ struct OwnerRoute: Sendable {
     let server: ServerReference
 
     func add(to router: inout Router) {
-        router.on(.get, "/owner", for: .read) { request, _ in
-            Reply { () throws(Problem) in .now(try owner(request.query)) }
-        }
+        router.on(.get, "/owner", for: .read, respond: owner)
     }
 
-    private func owner(_ query: Query) throws(Problem) -> Response {
-        try query.allow("key")
-        guard let key = try query.single("key"), !key.isEmpty else {
+    private func owner(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow("key")
+        guard let key = try request.query.single("key"), !key.isEmpty else {
             throw .invalidRequest(
                 field: "key",
                 reason: "The parameter key is missing; write /owner?key=user-42."

@@ -10,46 +10,44 @@ import Synchronization
 
 /// `GET`, `PUT` and `PATCH /meta`: this node's tags, gossiped to all.
 struct MetaRoute: Sendable {
-    /// How much longer than the timeout the route waits for the node.
-    private static let grace: Duration = .seconds(2)
-
     let editor: MetadataEditor
 
     func add(to router: inout Router) {
-        router.on(.get, "/meta", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                try request.query.allow()
-                return .now(Self.response(editor.present))
-            }
-        }
-        router.on(.put, "/meta", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let tags = try Self.tags(in: request)
-                return try change(request, responder) { present throws(Problem) in
-                    try present.replacingTags(with: tags)
-                }
-            }
-        }
-        router.on(.patch, "/meta", for: .operate) { request, responder in
-            Reply { () throws(Problem) in
-                let patch = try Self.tags(in: request)
-                return try change(request, responder) { present throws(Problem) in
-                    try present.patchingTags(with: patch)
-                }
-            }
+        router.on(.get, "/meta", for: .read, respond: show)
+        router.on(.put, "/meta", for: .operate, handle: replace)
+        router.on(.patch, "/meta", for: .operate, handle: patch)
+    }
+
+    private func show(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        return Self.response(editor.present)
+    }
+
+    private func replace(_ request: Request) throws(Problem) -> Handling {
+        let tags = try Self.tags(in: request)
+        return try change(request) { present throws(Problem) in
+            try present.replacingTags(with: tags)
         }
     }
 
+    private func patch(_ request: Request) throws(Problem) -> Handling {
+        let patch = try Self.tags(in: request)
+        return try change(request) { present throws(Problem) in
+            try present.patchingTags(with: patch)
+        }
+    }
+
+    /// Needs no task, so changes reach the node in the order of their requests.
     private func change(
         _ request: Request,
-        _ responder: Responder,
-        _ change: (OwnMetadata) throws(Problem) -> OwnMetadata
-    ) throws(Problem) -> Reply {
+        _ change: @escaping @Sendable (OwnMetadata) throws(Problem) -> OwnMetadata
+    ) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(10))
-        try editor.change(timeout: timeout, change) { metadata, failure in
-            responder.complete { response(metadata, failure) }
+        return .callback(.node(after: timeout)) { (responder) throws(Problem) in
+            try editor.change(timeout: timeout, change) { metadata, failure in
+                responder.complete { response(metadata, failure) }
+            }
         }
-        return .later(deadline: timeout + Self.grace) { Problem.nodeUnresponsive.response }
     }
 
     /// Reads the object in the body, which must not have the reserved tag.

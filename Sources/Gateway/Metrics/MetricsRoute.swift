@@ -13,7 +13,7 @@ import TLS
 /// answer, only its counts are missing: an operator needs the others most at such a time.
 struct MetricsRoute: Sendable {
     /// Well below the 10 s that Prometheus gives a scrape.
-    private static let patience: Duration = .seconds(2)
+    private static let timeout: Duration = .seconds(2)
 
     let access: NodeAccess
     let server: ServerReference
@@ -22,15 +22,18 @@ struct MetricsRoute: Sendable {
     let version: String
 
     func add(to router: inout Router) {
-        router.on(.get, "/metrics", for: .read) { _, responder in
-            let scrape = Scrape()
+        router.on(.get, "/metrics", for: .read, handle: metrics)
+    }
+
+    private func metrics(_: Request) -> Handling {
+        let scrape = Scrape()
+        return .callback(Deadline(Self.timeout) { response(scrape.now) }) { responder in
             access.report { report in
                 if scrape.add(report) { responder.complete { response(scrape.now) } }
             }
             server.measure { measurements in
                 if scrape.add(measurements) { responder.complete { response(scrape.now) } }
             }
-            return .later(deadline: Self.patience) { response(scrape.now) }
         }
     }
 

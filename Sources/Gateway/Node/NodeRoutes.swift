@@ -11,7 +11,6 @@ import Messaging
 /// `GET /self`: this node, its counters and its queues; other members call the method `self`.
 struct SelfRoute: Sendable {
     static let method = "self"
-    private static let patience: Duration = .seconds(2)
 
     let access: NodeAccess
     let server: ServerReference
@@ -20,15 +19,18 @@ struct SelfRoute: Sendable {
     let version: String
 
     func add(to router: inout Router) {
-        router.on(.get, "/self", for: .read) { request, responder in
-            let permissions = admission.permissions(of: request)
+        router.on(.get, "/self", for: .read, handle: show)
+    }
+
+    private func show(_ request: Request) -> Handling {
+        let permissions = admission.permissions(of: request)
+        return .callback(Deadline(Deadline.nodeTimeout, or: .nodeNotReached)) { responder in
             access.report { report in
                 responder.complete {
                     guard let report else { return Problem.nodeStopped.response }
                     return Response(json: body(report, permissions), capacity: 2_048)
                 }
             }
-            return .later(deadline: Self.patience) { Problem.nodeNotReached.response }
         }
     }
 
@@ -73,27 +75,33 @@ struct SelfRoute: Sendable {
 /// `GET /healthz` and `GET /readyz`, for supervisors and load balancers.
 struct HealthRoute: Sendable {
     /// A node whose thread needs longer than this is not healthy.
-    private static let patience: Duration = .seconds(1)
+    private static let timeout: Duration = .seconds(1)
 
     let access: NodeAccess
     let feed: Feed
 
     func add(to router: inout Router) {
-        router.on(.get, "/healthz", for: .open) { _, responder in
+        router.on(.get, "/healthz", for: .open, handle: health)
+        router.on(.get, "/readyz", for: .open, handle: readiness)
+    }
+
+    private func health(_: Request) -> Handling {
+        let deadline = Deadline(Self.timeout) {
+            Self.response(unless: "The node does not respond.")
+        }
+        return .callback(deadline) { responder in
             access.report { report in
                 let reason = report == nil ? "The node has stopped." : nil
                 responder.complete { Self.response(unless: reason) }
             }
-            return .later(deadline: Self.patience) {
-                Self.response(unless: "The node does not respond.")
-            }
         }
-        router.on(.get, "/readyz", for: .open) { _, responder in
+    }
+
+    private func readiness(_: Request) -> Handling {
+        let deadline = Deadline(Self.timeout) { Self.response(unless: unreadiness(feed.trouble)) }
+        return .callback(deadline) { responder in
             feed.findTrouble { trouble in
                 responder.complete { Self.response(unless: unreadiness(trouble)) }
-            }
-            return .later(deadline: Self.patience) {
-                Self.response(unless: unreadiness(feed.trouble))
             }
         }
     }
@@ -124,8 +132,6 @@ struct HealthRoute: Sendable {
 ///
 /// A second request during the first one waits for the same leave.
 struct LeaveRoute: Sendable {
-    private static let grace: Duration = .seconds(2)
-
     let access: NodeAccess
     /// Sends the user events that were accepted; takes at most `EventsAndQueries.finishTimeout`.
     let finish: @Sendable () async -> Void
@@ -133,23 +139,20 @@ struct LeaveRoute: Sendable {
     let whenLeft: @Sendable () -> Void
 
     func add(to router: inout Router) {
-        router.on(.post, "/leave", for: .operate) { request, responder in
-            Reply { () throws(Problem) in try leave(request, responder) }
-        }
+        router.on(.post, "/leave", for: .operate, handle: leave)
     }
 
-    private func leave(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func leave(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
-        Task {
+        return .respondingTask(.node(after: EventsAndQueries.finishTimeout + timeout * 2)) {
+            responder in
             await finish()
             access.leave(timeout) { result in
                 responder.complete { Self.response(to: result) }
                 whenLeft()
             }
         }
-        let deadline = EventsAndQueries.finishTimeout + timeout * 2 + Self.grace
-        return .later(deadline: deadline) { Problem.nodeUnresponsive.response }
     }
 
     private static func response(to result: Result<Void, LeaveError>) -> Response {
@@ -166,25 +169,23 @@ struct LeaveRoute: Sendable {
 struct JoinRoute: Sendable {
     /// Addresses in one request.
     private static let addressLimit = 100
-    private static let grace: Duration = .seconds(2)
 
     let access: NodeAccess
 
     func add(to router: inout Router) {
-        router.on(.post, "/join", for: .operate) { request, responder in
-            Reply { () throws(Problem) in try join(request, responder) }
-        }
+        router.on(.post, "/join", for: .operate, handle: join)
     }
 
-    private func join(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func join(_ request: Request) throws(Problem) -> Handling {
         try request.query.allow()
         try request.requireJSON()
         let (addresses, timeout) = try Self.order(request.body)
         guard !access.readiness().isLeaving else { throw .leaving }
-        access.join(addresses, timeout) { outcomes in
-            responder.complete { Self.response(to: outcomes, timeout: timeout) }
+        return .callback(.node(after: timeout)) { responder in
+            access.join(addresses, timeout) { outcomes in
+                responder.complete { Self.response(to: outcomes, timeout: timeout) }
+            }
         }
-        return .later(deadline: timeout + Self.grace) { Problem.nodeUnresponsive.response }
     }
 
     private static func order(

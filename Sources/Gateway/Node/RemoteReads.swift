@@ -22,10 +22,8 @@ final class NodesRoute: Sendable {
     /// Answers that may be under way at once, since each is held in memory as a whole.
     static let readsAtOnce = 32
     /// How long the member may take, beside the time that the client wants to wait for news.
-    private static let patience = Duration.seconds(10)
+    private static let timeout = Duration.seconds(10)
     private static let longestWait = Duration.seconds(60)
-    /// How much longer than that the node may take to answer.
-    private static let grace = Duration.seconds(2)
 
     private let access: NodeAccess
     private let underWay = Atomic(0)
@@ -33,47 +31,35 @@ final class NodesRoute: Sendable {
     init(access: NodeAccess) { self.access = access }
 
     func add(to router: inout Router) {
-        router.on(.get, "/nodes/{name}/{path}", for: .read) { [self] request, responder in
-            Reply { () throws(Problem) in
-                let path = request.parameters["path"] ?? ""
-                guard Self.paths.contains(path) else {
-                    let known = Self.paths.joined(separator: ", ")
-                    throw .invalidRequest(
-                        field: "path",
-                        reason: "Only these paths of another node can be read: \(known)."
-                    )
-                }
-                return try read(request, responder)
-            }
-        }
-        router.on(.get, "/nodes/{name}/members/{member}", for: .read) { [self] request, responder in
-            Reply { () throws(Problem) in try read(request, responder) }
-        }
+        router.on(.get, "/nodes/{name}/{path}", for: .read, handle: read)
+        router.on(.get, "/nodes/{name}/members/{member}", for: .read, handle: read)
     }
 
-    private func read(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func read(_ request: Request) throws(Problem) -> Handling {
+        if let path = request.parameters["path"], !Self.paths.contains(path) {
+            let known = Self.paths.joined(separator: ", ")
+            throw .invalidRequest(
+                field: "path",
+                reason: "Only these paths of another node can be read: \(known)."
+            )
+        }
         let name = request.parameters["name"] ?? ""
         let member = try access.roster.member(named: name)
         guard member.isPresent else { throw .proxyNotAlive(name) }
         let wait = try request.query.wait() ?? .zero
-        let timeout = Self.patience + min(wait, Self.longestWait)
-        guard underWay.add(1, ordering: .relaxed).newValue <= Self.readsAtOnce else {
-            underWay.subtract(1, ordering: .relaxed)
-            throw .tooManyReads
-        }
-        let call = Task { [self] in
-            let response = await answer(of: name, to: Self.target(of: request), within: timeout)
-            underWay.subtract(1, ordering: .relaxed)
-            responder.complete { response }
-        }
-        return .later(
-            deadline: timeout + Self.grace,
-            whenGone: { call.cancel() },
-            onDeadline: {
-                call.cancel()
-                return Problem.nodeNotReached.response
-            }
+        let timeout = Self.timeout + min(wait, Self.longestWait)
+        let deadline = Deadline(
+            timeout + Deadline.nodeTimeout,
+            or: .nodeNotReached,
+            cancelsWork: true
         )
+        return .task(deadline) { [self] () async throws(Problem) in
+            defer { underWay.subtract(1, ordering: .relaxed) }
+            guard underWay.add(1, ordering: .relaxed).newValue <= Self.readsAtOnce else {
+                throw .tooManyReads
+            }
+            return await answer(of: name, to: Self.target(of: request), within: timeout)
+        }
     }
 
     /// The path and the query behind the member's name, percent-encoded as they came.

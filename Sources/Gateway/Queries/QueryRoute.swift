@@ -8,8 +8,6 @@ import Memberlist
 struct QueryRoute: Sendable {
     /// The longest that a query can take; a Serf cluster chooses the usual time by its size.
     private static let longestTimeout = Duration.seconds(60)
-    /// How much longer than the query's timeout the node may take to answer.
-    private static let grace = Duration.seconds(2)
 
     let access: NodeAccess
     let asker: QueryAsker
@@ -17,44 +15,35 @@ struct QueryRoute: Sendable {
     let wake: @Sendable () -> Void
 
     func add(to router: inout Router) {
-        router.on(.post, "/queries/{name}", for: .send) { request, responder in
-            Reply { () throws(Problem) in try ask(request, responder) }
-        }
+        router.on(.post, "/queries/{name}", for: .send, handle: ask)
     }
 
-    private func ask(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func ask(_ request: Request) throws(Problem) -> Handling {
         let order = try QueryOrder(request)
         guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
-        let asking: Task<Void, Never>
-        if Self.wantsStream(request.fields) {
-            let answers = StreamedAnswers(responder, wake: wake)
-            asking = ask(order, answers, responder)
-            answers.whenUnread { asking.cancel() }
-        } else {
-            asking = ask(order, WholeAnswers(to: order.name, responder), responder)
-        }
-        return .later(
-            deadline: (order.timeout ?? Self.longestTimeout) + Self.grace,
-            whenGone: { asking.cancel() },
-            onDeadline: {
-                asking.cancel()
-                return Problem.nodeUnresponsive.response
+        let deadline = Deadline.node(after: order.timeout ?? Self.longestTimeout, cancelsWork: true)
+        return .respondingTask(deadline) { (responder) async throws(Problem) in
+            guard Self.wantsStream(request.fields) else {
+                return try await asker.ask(order, WholeAnswers(to: order.name, responder))
             }
-        )
+            try await stream(order, to: responder)
+        }
     }
 
-    private func ask(
-        _ order: QueryOrder,
-        _ answers: some QueryAnswers,
-        _ responder: Responder
-    ) -> Task<Void, Never> {
-        Task {
-            do throws(Problem) {
-                try await asker.ask(order, answers)
-            } catch {
-                responder.complete { error.response }
-            }
+    /// Asks until the query ends, or until the client stops reading the answers.
+    private func stream(_ order: QueryOrder, to responder: Responder) async throws(Problem) {
+        let answers = StreamedAnswers(responder, wake: wake)
+        let asking = Task { () -> Problem? in
+            do throws(Problem) { try await asker.ask(order, answers) } catch { return error }
+            return nil
         }
+        answers.whenUnread { asking.cancel() }
+        let problem = await withTaskCancellationHandler {
+            await asking.value
+        } onCancel: {
+            asking.cancel()
+        }
+        if let problem { throw problem }
     }
 
     /// Whether `Accept` names the type of a stream.

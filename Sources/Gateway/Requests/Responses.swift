@@ -5,18 +5,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 
-/// Makes the replies and responses that all routes have in common.
-extension Reply {
-    /// Replies with what `make` returns, or with the problem that it throws.
-    init(_ make: () throws(Problem) -> Reply) {
-        do {
-            self = try make()
-        } catch {
-            self = .now(error.response)
-        }
-    }
-}
-
+/// Makes the responses that all routes have in common.
 extension Response {
     private static let fieldsOfJSON: HeaderFields = [
         "Content-Type": "application/json", "Cache-Control": "no-store",

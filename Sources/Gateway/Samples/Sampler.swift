@@ -151,13 +151,13 @@ struct SamplesRoute: Sendable {
     let sampler: Sampler
 
     func add(to router: inout Router) {
-        router.on(.get, "/samples", for: .read) { request, _ in
-            Reply { () throws(Problem) in
-                try request.query.allow("since")
-                let start = try request.query.since(now: WallClock.microseconds / 1_000)
-                let body = sampler.body(since: start ?? 0)
-                return .now(Response(json: body, capacity: 256 + 64 * body.seconds.count))
-            }
-        }
+        router.on(.get, "/samples", for: .read, respond: samples)
+    }
+
+    private func samples(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow("since")
+        let start = try request.query.since(now: WallClock.microseconds / 1_000)
+        let body = sampler.body(since: start ?? 0)
+        return Response(json: body, capacity: 256 + 64 * body.seconds.count)
     }
 }

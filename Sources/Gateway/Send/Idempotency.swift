@@ -13,8 +13,6 @@ import WireSecurity
 /// The first request is carried out and its response stored; a repetition gets that response. A
 /// response that says that nothing was done is not stored, so the client can try again.
 final class Idempotency: Sendable {
-    /// How long the journal may take to claim a key and to store a response.
-    private static let grace: Duration = .seconds(5)
     /// The header field of a repeated response.
     static let replayed = "Idempotency-Replayed"
 
@@ -31,30 +29,25 @@ final class Idempotency: Sendable {
 
     /// Carries out a request, which may have a key.
     ///
-    /// - `patience`: how long `work` may take to answer.
-    /// - `work`: runs at most once, on any thread; it answers now, or later through its responder.
-    /// - Throws: that the key is malformed.
+    /// - `timeout`: how long `work` may take to respond.
+    /// - `work`: runs at most once, on any thread.
+    /// - Throws: that the key is malformed, or what `work` throws for a request without a key.
     func once(
         _ request: Request,
-        _ responder: Responder,
-        patience: Duration,
-        _ work: @escaping @Sendable (Responder) -> Reply
-    ) throws(Problem) -> Reply {
-        guard let key = try IdempotencyKey(request.fields) else { return work(responder) }
+        within timeout: Duration,
+        _ work: @escaping @Sendable () throws(Problem) -> Handling
+    ) throws(Problem) -> Handling {
+        guard let key = try IdempotencyKey(request.fields) else { return try work() }
         let digest = RequestDigest.of(request)
-        Task {
-            let response = await response(to: key.text, digest, work)
-            responder.complete { response }
-        }
-        return .later(deadline: patience + Self.grace) {
-            Problem.journalUnresponsive.response
+        return .task(.journal(after: timeout)) { [self] in
+            await response(to: key.text, digest, work)
         }
     }
 
     private func response(
         to key: String,
         _ digest: [UInt8],
-        _ work: @Sendable (Responder) -> Reply
+        _ work: @Sendable () throws(Problem) -> Handling
     ) async -> Response {
         let problem: Problem
         do throws(JournalError) {
@@ -78,9 +71,19 @@ final class Idempotency: Sendable {
     }
 
     /// Carries out the request that has claimed a key, and stores its response.
-    private func carryOut(_ work: @Sendable (Responder) -> Reply, _ claim: UInt64) async -> Response
-    {
-        let (response, isInTime) = await Self.response(of: work)
+    ///
+    /// It waits until the deadline of the work, also if the client has gone. Otherwise a node that
+    /// never answers would leave the key in flight as long as keys are stored.
+    private func carryOut(
+        _ work: @Sendable () throws(Problem) -> Handling,
+        _ claim: UInt64
+    ) async -> Response {
+        let outcome = await Reply.response { responder in
+            do throws(Problem) { return try work().reply(to: responder) } catch {
+                return .now(error.response)
+            }
+        }
+        let (response, isInTime) = outcome ?? (Problem.nodeUnresponsive.response, true)
         // After the deadline it is mostly unknown what was done: that response is stored.
         if response.saysNothingWasDone, isInTime || response.fields.contains("Retry-After") {
             await store.release(claim)
@@ -88,36 +91,6 @@ final class Idempotency: Sendable {
             await store.finish(claim, StoredResponse(response))
         }
         return response
-    }
-
-    /// Waits for the response of `work` until the deadline of its reply, also if the client has
-    /// gone.
-    ///
-    /// Otherwise a node that never answers would leave the key in flight as long as keys are
-    /// stored.
-    static func response(
-        of work: @Sendable (Responder) -> Reply
-    ) async -> (Response, isInTime: Bool) {
-        let (responses, continuation) = AsyncStream<(Response, isInTime: Bool)>.makeStream()
-        let responder = Responder { response in continuation.yield((response, true)) }
-        switch work(responder) {
-        case .now(let response): return (response, true)
-        case .later(let deadline, _, let onDeadline):
-            let timeout = Task {
-                let end = ContinuousClock.now + deadline
-                try await Task.sleep(until: end)
-                // As for a request without a key: after a pause of the process the response may be
-                // on its way.
-                if ContinuousClock.now - end > Reply.pauseTolerance {
-                    try await Task.sleep(for: Reply.timeAfterPause)
-                }
-                continuation.yield((onDeadline(), false))
-            }
-            defer { timeout.cancel() }
-            for await response in responses { return response }
-        case .parked, .stream: break
-        }
-        return (Problem.nodeUnresponsive.response, true)
     }
 
     /// The counters and the number of keys, by their names in the API.

@@ -9,9 +9,6 @@ import Memberlist
 /// `POST /send` sends a message to one, several or all other members; `GET /send/{id}` reports what
 /// became of it.
 struct SendRoute: Sendable {
-    /// How much longer than the message's timeout the node may take to answer.
-    private static let grace: Duration = .seconds(2)
-
     let access: NodeAccess
     let receipts: DeliveryTracker
     let keys: Idempotency
@@ -19,23 +16,19 @@ struct SendRoute: Sendable {
     let outbox: Outbox?
 
     func add(to router: inout Router) {
-        router.on(.post, "/send", for: .send) { request, responder in
-            Reply { () throws(Problem) in try send(request, responder) }
-        }
-        router.on(.get, "/send/{id}", for: .read) { request, responder in
-            Reply { () throws(Problem) in try report(request, responder) }
-        }
+        router.on(.post, "/send", for: .send, handle: send)
+        router.on(.get, "/send/{id}", for: .read, handle: report)
     }
 
-    private func report(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func report(_ request: Request) throws(Problem) -> Handling {
         try request.query.allow()
         let id = request.parameters["id"] ?? ""
         if let message = receipts[id] { return .now(message.report) }
         // The journal also knows the durable messages that were sent before a restart.
         guard let outbox else { throw .noSuchMessage(id) }
-        return .fromJournal(responder) { () throws(JournalError) in
-            let copies = try await outbox.journal.perform(.copies(of: id))
-            guard !copies.isEmpty else { return Problem.noSuchMessage(id).response }
+        return .task(.journal()) { () async throws(Problem) in
+            let copies = try await outbox.journal.answer(to: .copies(of: id))
+            guard !copies.isEmpty else { throw .noSuchMessage(id) }
             return SentMessage(
                 id: id,
                 confirm: .delivered,
@@ -45,23 +38,28 @@ struct SendRoute: Sendable {
         }
     }
 
-    private func send(_ request: Request, _ responder: Responder) throws(Problem) -> Reply {
+    private func send(_ request: Request) throws(Problem) -> Handling {
         let message = try SendRequest(request)
         let order = try message.order(by: access)
-        if message.durable { return try store(message, order, request, responder) }
+        if message.durable { return try store(message, order, request) }
         // A client that says how far the message is followed also gets the receipts.
         let publishesReceipts = message.wait != nil
-        return try keys.once(request, responder, patience: order.timeout + Self.grace) {
-            carryOut(order, publishesReceipts: publishesReceipts, $0)
+        let time = order.timeout + Deadline.nodeTimeout
+        return try keys.once(request, within: time) {
+            let claim = RequestClaim()
+            return .callback(Deadline(time) { Problem.late(claim).response }) { responder in
+                carryOut(order, claim, publishesReceipts: publishesReceipts, responder)
+            }
         }
     }
 
     private func carryOut(
         _ order: SendOrder,
+        _ claim: RequestClaim,
         publishesReceipts: Bool,
         _ responder: Responder
-    ) -> Reply {
-        let (id, claim) = (MessageID.now(), RequestClaim())
+    ) {
+        let id = MessageID.now()
         var order = order
         order.claim = claim
         order.progress = { [receipts] index, delivery in
@@ -85,35 +83,29 @@ struct SendRoute: Sendable {
                 responder.complete { message.answer }
             }
         }
-        return .later(deadline: order.timeout + Self.grace) { Problem.late(claim).response }
     }
 }
 
 /// `POST /broadcast`: sends a small message to the other members, and waits for none of them.
 struct BroadcastRoute: Sendable {
-    private static let patience: Duration = .seconds(2)
-
     let access: NodeAccess
     let keys: Idempotency
 
     func add(to router: inout Router) {
-        router.on(.post, "/broadcast", for: .send) { request, responder in
-            Reply { () throws(Problem) in try broadcast(request, responder) }
-        }
+        router.on(.post, "/broadcast", for: .send, handle: broadcast)
     }
 
-    private func broadcast(
-        _ request: Request,
-        _ responder: Responder
-    ) throws(Problem) -> Reply {
+    private func broadcast(_ request: Request) throws(Problem) -> Handling {
         let payload = try Self.payload(request)
-        return try keys.once(request, responder, patience: Self.patience) { responder in
-            guard access.roster.isComplete else { return .now(Problem.membersNotKnown.response) }
+        return try keys.once(request, within: Deadline.nodeTimeout) { () throws(Problem) in
+            guard access.roster.isComplete else { throw .membersNotKnown }
             let claim = RequestClaim()
-            access.broadcast(payload, claim) { result in
-                responder.complete { Self.response(to: result, bytes: payload.count) }
+            let deadline = Deadline(Deadline.nodeTimeout) { Problem.late(claim).response }
+            return .callback(deadline) { responder in
+                access.broadcast(payload, claim) { result in
+                    responder.complete { Self.response(to: result, bytes: payload.count) }
+                }
             }
-            return .later(deadline: Self.patience) { Problem.late(claim).response }
         }
     }
 
@@ -157,9 +149,8 @@ extension SendRoute {
     private func store(
         _ message: SendRequest,
         _ order: SendOrder,
-        _ request: Request,
-        _ responder: Responder
-    ) throws(Problem) -> Reply {
+        _ request: Request
+    ) throws(Problem) -> Handling {
         guard let outbox else { throw .noJournal }
         guard order.payload.count <= OutboxBatch.payloadLimit else {
             throw .payloadTooLarge(limit: OutboxBatch.payloadLimit)
@@ -168,17 +159,16 @@ extension SendRoute {
         let snapshot = roster.snapshot
         let recipients = Self.names(order.recipients, in: snapshot)
         let absent = recipients.filter { snapshot.member(named: $0) == nil }
-        let (ttl, patience) = (message.ttl ?? Self.lifetime, order.timeout + Reply.journalPatience)
-        let (wait, timeout) = (message.wait, order.timeout)
-        return try keys.once(request, responder, patience: patience) { responder in
-            .fromJournal(responder, after: timeout) { () throws(JournalError) in
+        let (ttl, wait, timeout) = (message.ttl ?? Self.lifetime, message.wait, order.timeout)
+        let deadline = Deadline.journal(after: timeout)
+        return try keys.once(request, within: deadline.time) {
+            .task(deadline) { () async throws(Problem) in
                 // The journal knows members that the node has not found again after a restart.
                 let unknown =
                     absent.isEmpty
-                    ? [] : try await outbox.journal.perform(.unknownMembers(of: absent))
+                    ? [] : try await outbox.journal.answer(to: .unknownMembers(of: absent))
                 guard unknown.isEmpty else {
-                    return (roster.isComplete ? Problem.unknownMembers(unknown) : .membersNotKnown)
-                        .response
+                    throw roster.isComplete ? .unknownMembers(unknown) : .membersNotKnown
                 }
                 let sent = SentMessage(
                     id: MessageID.now(),
@@ -188,9 +178,7 @@ extension SendRoute {
                         RecipientResultBody(waitingFor: $0, bytes: order.payload.count)
                     }
                 )
-                if let refusal = try await post(sent, order.payload, ttl, outbox) {
-                    return refusal
-                }
+                try await post(sent, order.payload, ttl, outbox)
                 guard wait != nil else { return sent.answer }
                 await receipts.wait(for: sent.id, atMost: timeout)
                 return (receipts[sent.id] ?? sent).answer
@@ -198,21 +186,23 @@ extension SendRoute {
         }
     }
 
-    /// Puts a message into the outbox; returns the response if there is no room.
+    /// Puts a message into the outbox; throws if there is no room.
     private func post(
         _ message: SentMessage,
         _ payload: [UInt8],
         _ ttl: Duration,
         _ outbox: Outbox
-    ) async throws(JournalError) -> Response? {
+    ) async throws(Problem) {
         // Added before it is posted, so that no delivery can come before it.
         receipts.add(message)
-        do throws(JournalError) {
+        do throws(Problem) {
             let recipients = message.copies.map(\.to)
-            let answer = try await outbox.post(payload, to: recipients, as: message.id, ttl: ttl)
-            guard case .full(let messages, let bytes) = answer else { return nil }
-            receipts.remove(message.id)
-            return Problem.outboxFull(messages: messages, bytes: bytes).response
+            let answer = try await Problem.fromJournal { () async throws(JournalError) in
+                try await outbox.post(payload, to: recipients, as: message.id, ttl: ttl)
+            }
+            if case .full(let messages, let bytes) = answer {
+                throw .outboxFull(messages: messages, bytes: bytes)
+            }
         } catch {
             receipts.remove(message.id)
             throw error

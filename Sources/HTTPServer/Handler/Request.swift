@@ -100,13 +100,6 @@ package enum Reply: Sendable {
     case stream(_ head: Response, ResponseStream)
 }
 
-extension Reply {
-    /// A deadline that is noticed later than this was missed by a process that had been stopped.
-    package static let pauseTolerance = Duration.milliseconds(250)
-    /// How long a response may take after such a pause.
-    package static let timeAfterPause = Duration.seconds(1)
-}
-
 /// Responds to one request.
 ///
 /// Runs on the loop of the connection, and must not block.

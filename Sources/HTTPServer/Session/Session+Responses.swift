@@ -130,13 +130,12 @@ final class PendingReply {
     }
 
     let kind: Kind
-    private(set) var deadline: Instant
-    private var hasExtraTime = false
+    private var limit: ReplyDeadline
     let note: RequestNote
 
     init(_ kind: Kind, until deadline: Instant, _ note: RequestNote) {
         self.kind = kind
-        self.deadline = deadline
+        limit = ReplyDeadline(at: deadline)
         self.note = note
     }
 
@@ -144,17 +143,10 @@ final class PendingReply {
     /// for it.
     var endsWithClient: Bool { topic != nil || whenGone != nil }
 
+    var deadline: Instant { limit.time }
+
     /// Whether the time for the response is over.
-    ///
-    /// After a pause of the process the response may be on its way from another thread. The one of
-    /// the deadline would then be wrong, so that the first gets a moment more.
-    func isOverdue(at now: Instant) -> Bool {
-        guard deadline <= now else { return false }
-        guard !hasExtraTime, now - deadline > Reply.pauseTolerance else { return true }
-        hasExtraTime = true
-        deadline = now + Reply.timeAfterPause
-        return false
-    }
+    func isOverdue(at now: Instant) -> Bool { limit.isOverdue(at: now) }
 
     /// The handler's action for a client that disconnects.
     var whenGone: (@Sendable () -> Void)? {

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+import HTTPServer
+
+/// Adds routes: functions that return a response, or throw a `Problem`.
+extension Router {
+    /// Adds a route that responds at once, on the thread of its connection; it must not block.
+    mutating func on(
+        _ method: HTTPMethod,
+        _ pattern: String,
+        for group: RouteGroup,
+        respond: @escaping @Sendable (Request) throws(Problem) -> Response
+    ) {
+        on(method, pattern, for: group) { request, _ in
+            do throws(Problem) { return .now(try respond(request)) } catch {
+                return .now(error.response)
+            }
+        }
+    }
+
+    /// Adds a route that waits, in a task of its own.
+    mutating func on(
+        _ method: HTTPMethod,
+        _ pattern: String,
+        for group: RouteGroup,
+        within deadline: Deadline,
+        respond: @escaping @Sendable (Request) async throws(Problem) -> Response
+    ) {
+        on(method, pattern, for: group) { request, responder in
+            Handling.task(deadline) { () async throws(Problem) in try await respond(request) }
+                .reply(to: responder)
+        }
+    }
+
+    /// Adds a route whose request decides whether it waits, and for how long.
+    mutating func on(
+        _ method: HTTPMethod,
+        _ pattern: String,
+        for group: RouteGroup,
+        handle: @escaping @Sendable (Request) throws(Problem) -> Handling
+    ) {
+        on(method, pattern, for: group) { request, responder in
+            do throws(Problem) {
+                return try handle(request).reply(to: responder)
+            } catch {
+                return .now(error.response)
+            }
+        }
+    }
+}
+
+/// How long a request waits for its response, and what it gets after that.
+struct Deadline: Sendable {
+    let time: Duration
+    /// Whether the work is cancelled when the client leaves, or the time is over.
+    let cancelsWork: Bool
+    let response: @Sendable () -> Response
+
+    init(_ time: Duration, cancelsWork: Bool = false, response: @escaping @Sendable () -> Response)
+    {
+        self.time = time
+        self.cancelsWork = cancelsWork
+        self.response = response
+    }
+
+    init(_ time: Duration, or problem: Problem, cancelsWork: Bool = false) {
+        self.init(time, cancelsWork: cancelsWork) { problem.response }
+    }
+
+    /// How long the node's thread may take to answer.
+    static let nodeTimeout = Duration.seconds(2)
+    /// How long the journal may take to answer.
+    static let journalTimeout = Duration.seconds(5)
+
+    /// For work that the node ends by itself after `timeout`.
+    static func node(after timeout: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+        Deadline(timeout + nodeTimeout, or: .nodeUnresponsive, cancelsWork: cancelsWork)
+    }
+
+    /// For work that asks the journal for the last time after `wait`.
+    static func journal(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+        Deadline(wait + journalTimeout, or: .journalUnresponsive, cancelsWork: cancelsWork)
+    }
+}
+
+/// What a route does with a request that it has read.
+enum Handling: Sendable {
+    case now(Response)
+    /// Responds with the result of an async function.
+    case task(Deadline, @Sendable () async throws(Problem) -> Response)
+    /// Starts work that responds from any thread.
+    ///
+    /// It is for routes to which a task would add too much time, and for those that must respond
+    /// while the pool of tasks is stuck.
+    case callback(Deadline, @Sendable (Responder) throws(Problem) -> Void)
+    /// Runs an async function that responds by itself, or begins a stream.
+    case respondingTask(Deadline, @Sendable (Responder) async throws(Problem) -> Void)
+    /// See `Reply.parked`.
+    case parked(on: Topic, deadline: Duration, check: @Sendable (_ last: Bool) -> Response?)
+    /// See `Reply.stream`.
+    case stream(Response, ResponseStream)
+
+    /// Starts the work, and tells the server how to wait for it.
+    func reply(to responder: Responder) -> Reply {
+        switch self {
+        case .now(let response): return .now(response)
+        case .parked(let topic, let time, let check):
+            return .parked(on: topic, deadline: time, check: check)
+        case .stream(let head, let stream): return .stream(head, stream)
+        case .callback(let deadline, let start):
+            do { try start(responder) } catch { return .now(error.response) }
+            return .later(deadline: deadline.time, onDeadline: deadline.response)
+        case .task(let deadline, let work):
+            return Self.run(within: deadline, for: responder) { () async throws(Problem) in
+                let response = try await work()
+                responder.complete { response }
+            }
+        case .respondingTask(let deadline, let work):
+            return Self.run(within: deadline, for: responder) { () async throws(Problem) in
+                try await work(responder)
+            }
+        }
+    }
+
+    private static func run(
+        within deadline: Deadline,
+        for responder: Responder,
+        _ work: @escaping @Sendable () async throws(Problem) -> Void
+    ) -> Reply {
+        let task = Task {
+            do throws(Problem) { try await work() } catch { responder.complete { error.response } }
+        }
+        guard deadline.cancelsWork else {
+            return .later(deadline: deadline.time, onDeadline: deadline.response)
+        }
+        return .later(
+            deadline: deadline.time,
+            whenGone: { task.cancel() },
+            onDeadline: {
+                task.cancel()
+                return deadline.response()
+            }
+        )
+    }
+}
