@@ -2,8 +2,6 @@
 
 import HTTP1
 import HTTPServer
-package import Journal
-package import PrometheusText
 import Reactor
 package import TLS
 
@@ -142,38 +140,6 @@ package struct GatewayLimits: Equatable, Sendable {
         settings.limits.fieldBytes = headerBytes
         settings.limits.bodyBytes = bodyBytes
     }
-}
-
-/// The parts of a gateway that a program makes before its node.
-///
-/// The node's settings lead to them, so that they miss no event, call or metric.
-package struct GatewayParts: Sendable {
-    package let feed: Feed
-    package var history = MemberHistory()
-    package var calls = CallBroker()
-    package var serf = SerfLink()
-    /// `nil` for a node that relays no requests to an application.
-    package var proxy: ProxyService?
-    package var metrics = MetricsRegistry.forNode()
-    package var hooks = GatewayHooks()
-
-    package init(feed: Feed) { self.feed = feed }
-}
-
-/// What the program provides for its gateway.
-package struct GatewayHooks: Sendable {
-    /// Ends the program after `POST /leave`, whose response is on its way.
-    package var whenLeft: @Sendable () -> Void = {}
-    /// Saves the keys, the primary first, for the next start; returns the reason of a failure,
-    /// without a full stop.
-    ///
-    /// It may block its thread. `nil` when the program has no keyring file.
-    package var saveKeys: (@Sendable ([[UInt8]]) -> String?)?
-
-    /// The journal of a node with a data directory.
-    package var journal: JournalStore?
-
-    package init() {}
 }
 
 /// Why a gateway could not be started; `description` is one sentence for the operator.

@@ -140,7 +140,7 @@ package struct Inbox: Equatable, Sendable {
             }
         }
 
-        /// The place of the first message with a higher number, found by halving.
+        /// The index of the first message with a higher number, found by binary search.
         func index(after number: UInt64) -> Int {
             var range = 0..<entries.count
             while let middle = range.isEmpty ? nil : (range.lowerBound + range.upperBound) / 2 {
@@ -175,7 +175,7 @@ package struct InboxMessage: Equatable, Sendable {
     package var payload: [UInt8]
     /// The payload as a message of the ping/pong game; `nil` for any other payload.
     package var pingPong: PingPongMessage?
-    /// Whether this is a ping or a pong, and not an application's message with the same members.
+    /// Whether this is a ping or a pong, and not an application's message with the same fields.
     package var isPing: Bool { pingPong?.key == "ping" || pingPong?.key == "pong" }
 
     package init(

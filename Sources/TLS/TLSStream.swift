@@ -15,7 +15,7 @@ package final class TLSStream {
         case done
         case wantsRead
         case wantsWrite
-        /// The client sends text; nothing was sent to it.
+        /// The client speaks plain HTTP; nothing was sent to it.
         case plainText
         /// The peer has closed the connection without a word.
         case lost

@@ -332,7 +332,12 @@ import Testing
             identity: journal.statistics.outboxIdentity,
             entries: [.init(number: 2, payload: Array("lost".utf8))]
         )
-        let call = CallOrder("node2", Feed.batchMethod, body: batch.bytes, timeout: .seconds(60))
+        let call = CallOrder(
+            "node2",
+            PeerMethod.deliver.name,
+            body: batch.bytes,
+            timeout: .seconds(60)
+        )
         let outcome = await call.reply(atMost: 99, by: one.gateway.services.access.call)
         #expect(outcome == .replied(.ok, [UInt8](repeating: 0, count: 8)))
         for text in ["a", "b", "c"] { try post(text, one) }

@@ -49,7 +49,6 @@ struct Station {
             (settings.announcesLeaveToSerf, settings.speaksSerf) = (true, true)
         }
         settings.join = join
-        proxy.serve(in: &settings)
         let feed: Feed
         if let journal {
             feed = try await Feed.keeping(in: journal, logger: logger)
@@ -59,17 +58,7 @@ struct Station {
         var parts = GatewayParts(feed: feed)
         parts.proxy = proxy
         parts.hooks.journal = journal
-        settings.serveOthers(parts.calls.answer)
-        settings.serve(Feed.batchMethod, feed.receiveBatch)
-        settings.serve(Feed.eventMethod, feed.receiveEvents)
-        settings.news = { [link = parts.serf, history = parts.history] news in
-            if case .serf(let output) = news { link.hear(output) }
-            history.hear(news)
-            feed.hear(news)
-        }
-        settings.acknowledgesMessages = feed.acknowledgesMessages
-        settings.acceptedBefore = { feed.accepted(of: $0) }
-        settings.nextSerfEventTime = feed.nextSerfEventTime
+        parts.attach(to: &settings)
         let node = try await Node.forTest(settings)
         var gatewaySettings = gatewaySettings
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
@@ -141,7 +130,8 @@ extension Feed {
         sender: String? = nil,
         isGossip: Bool = false
     ) {
-        let message = ReceivedMessage(payload: Array(text.utf8), source: source, path: path)
-        hear(.received(message, sender: sender, isGossip: isGossip))
+        let payload = Array(text.utf8)
+        let message = ReceivedMessage(payload: payload, source: source, path: path, sender: sender)
+        hear(.received(message, isGossip: isGossip))
     }
 }

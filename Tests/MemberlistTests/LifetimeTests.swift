@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Synchronization
 import TestSupport
 import Testing
 
@@ -22,6 +23,39 @@ import Testing
         #expect(held == nil)
         #expect(other.snapshot.member(named: "forgotten")?.state == .alive)
         await other.shutdown()
+    }
+
+    enum Ending: CaseIterable { case returns, isCancelled, fails }
+
+    @Test(arguments: Ending.allCases)
+    func `a node that is run ends with its body, and leaves unless that fails`(ending: Ending)
+        async throws
+    {
+        let (other, settings) = (try await Cluster.node("other"), Cluster.settings("run"))
+        let held = Mutex<Node?>(nil)
+        let running = Task {
+            try await Node.run(settings, logger: .silent) { node in
+                held.withLock { $0 = node }
+                try await node.joins(other)
+                guard ending != .returns else { return }
+                if ending == .isCancelled { withUnsafeCurrentTask { $0?.cancel() } }
+                throw CancellationError()
+            }
+        }
+        let hasReturned = (try? await running.value) != nil
+        #expect(hasReturned == (ending == .returns))
+        let node = try #require(held.withLock { $0 })
+        #expect(await node.report() == nil)
+        #expect(node.readiness.isLeaving == (ending != .fails))
+    }
+
+    @Test(.unlabelled) func `a message names its sender where the way tells it`() async throws {
+        let (first, second, _) = try await LaneBreakTests.pair()
+        var messages = second.messages.makeAsyncIterator()
+        _ = try await first.send([1], to: .named(["second"]))
+        #expect(try await messages.next()?.sender == "first")
+        _ = try await second.send([2], to: .named(["second"]))
+        #expect(try await messages.next()?.sender == "second")
     }
 
     @Test func `a node that has ended says so to whoever asks`() async throws {

@@ -47,7 +47,7 @@ package final class CallBroker: Sendable {
     /// Waits until an application has answered a call; the handler for `NodeSettings.serveOthers`.
     package func answer(_ request: CallRequest) async throws(CallError) -> [UInt8] {
         // A later version's node would take the application's reply for this node's.
-        guard !ReservedMethod.isReserved(request.method) else { throw .unknownMethod }
+        guard !PeerMethod.isReserved(request.method) else { throw .unknownMethod }
         let body = try await request.body.collect(upTo: bodyLimit)
         return try await answer(request.method, of: request.caller, body, within: request.timeout)
     }

@@ -32,7 +32,7 @@ struct CallRoute: Sendable {
         guard request.body.count <= broker.bodyLimit else {
             throw .callTooLarge(limit: broker.bodyLimit)
         }
-        if let permission = try ReservedMethod.permission(toCall: method),
+        if let permission = try PeerMethod.permission(toCall: method),
             let refusal = admission.refusal(of: permission, to: request)
         {
             throw refusal

@@ -10,7 +10,6 @@ import Memberlist
 /// It names only members in trouble. The names of all living ones follow if the asker knows others,
 /// which a digest shows.
 struct ClusterView: Equatable, Sendable {
-    static let method = "pingd.view"
     /// Bytes of a view that this node reads; one of a healthy cluster has some hundred.
     static let byteLimit = 512 << 10
     /// Members in trouble that a view describes.

@@ -17,9 +17,6 @@ struct ViewExchange: Sendable {
         case silent(String)
     }
 
-    /// Bytes of a digest that a caller may send.
-    private static let digestBytes = 64
-
     let access: NodeAccess
     let examination: SelfExamination
     /// The version of pingd.
@@ -27,8 +24,7 @@ struct ViewExchange: Sendable {
 
     /// Answers the method `pingd.view`, whose body is the caller's digest of the living members.
     func answerCalls() {
-        access.serve(ClusterView.method) { request throws(CallError) in
-            let body = try await request.body.collect(upTo: Self.digestBytes)
+        access.answer(.view) { body, _ throws(CallError) in
             let found: SelfExamination.Result
             do throws(Problem) {
                 found = try await examination.examine()
@@ -61,7 +57,7 @@ struct ViewExchange: Sendable {
         let (start, wall) = (MonotonicClock.now, WallClock.microseconds / 1_000)
         let order = CallOrder(
             member,
-            ClusterView.method,
+            PeerMethod.view.name,
             body: Array(digest.utf8),
             timeout: timeout
         )

@@ -127,7 +127,7 @@ struct DistancesRoute: Sendable {
         let target = "/rtt?to=" + PercentEncoding.encode(other)
         let order = CallOrder(
             member,
-            NodeReads.method,
+            PeerMethod.read.name,
             body: Array(target.utf8),
             timeout: Self.timeout
         )

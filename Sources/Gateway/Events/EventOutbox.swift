@@ -118,7 +118,7 @@ final class EventOutbox: Sendable {
         while let batch = state.withLock({ $0.queue.nextBatch(for: name) }) {
             let call = CallOrder(
                 name,
-                Feed.eventMethod,
+                PeerMethod.event.name,
                 body: batch.bytes,
                 timeout: Self.callTimeout
             )

@@ -121,12 +121,12 @@ package final class Feed: Sendable {
             hook?(nil)
         case .serf(let output): hear(serf: output)
         case .abandoned, .observed: break
-        case .received(let received, let sender, let isGossip, let acknowledgement):
+        case .received(let received, let isGossip, let acknowledgement):
             let isRepeated = isGossip && isRepeat(received)
             guard !isRepeated else { return }
             let message = InboxMessage(
                 receivedAtUnixMilliseconds: now,
-                sender: sender,
+                sender: received.sender,
                 carrier: MessageCarrier(received.path),
                 payload: received.payload
             )

@@ -4,7 +4,7 @@ import GatewayAPI
 import HTTPServer
 import JSONText
 import Journal
-package import Memberlist
+import Memberlist
 import Messaging
 import Reactor
 import Serf
@@ -12,9 +12,6 @@ import Wire
 
 /// User events: each is a name and a payload that an application sends to all members.
 extension Feed {
-    /// The method by which pingd nodes tell each other their events (docs/lane-protocol.md §8).
-    package static let eventMethod = "pingd.event"
-
     /// Adds a user event; `sender` is `nil` for one of a Serf cluster, which does not say.
     func hear(_ event: UserEvent, from sender: String? = nil) {
         var body = UserEventBody(
@@ -33,8 +30,8 @@ extension Feed {
     }
 
     /// Adds the events of another member's `EventOutbox`, each once.
-    package func receiveEvents(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        let bytes = try await request.body.collect(upTo: OutboxBatch.byteLimit)
+    func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
+    {
         guard let batch = OutboxBatch(bytes) else {
             throw .failed("the request is not a user event")
         }
@@ -51,9 +48,6 @@ extension Feed {
     func hear(serf output: SerfOutput) {
         userEvents.receive(output) { [self] in show($0, from: nil) }
     }
-
-    /// For `NodeSettings.nextSerfEventTime`.
-    package var nextSerfEventTime: UInt64? { userEvents.marks.nextSerfTime }
 
     private func show(_ arrivals: [EventReceiver.Arrival], from sender: String?) {
         for arrival in arrivals {

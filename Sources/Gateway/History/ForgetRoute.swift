@@ -14,9 +14,7 @@ import Wire
 /// cluster all members do (`serf force-leave -prune`); elsewhere, other programs with memberlist
 /// forget the dead by themselves.
 struct ForgetRoute: Sendable {
-    /// The method by which nodes ask each other (docs/lane-protocol.md §8).
-    static let method = "pingd.forget"
-    private static let nameBytes = 4_096
+    private static let replyBytes = 4_096
 
     let access: NodeAccess
     let history: MemberHistory
@@ -27,9 +25,8 @@ struct ForgetRoute: Sendable {
 
     /// Has the node answer the calls of other members with a `MemberHistory.Removal`.
     func answerCalls() {
-        access.serve(Self.method) { request throws(CallError) in
-            let name = try await request.body.collect(upTo: Self.nameBytes)
-            return Array(remove(String(decoding: name, as: UTF8.self)).rawValue.utf8)
+        access.answer(.forget) { name, _ in
+            Array(remove(String(decoding: name, as: UTF8.self)).rawValue.utf8)
         }
     }
 
@@ -99,9 +96,9 @@ struct ForgetRoute: Sendable {
     ) async -> [String: Answer] {
         await access.callEach(
             of: snapshot.otherLiveMembers,
-            Self.method,
+            PeerMethod.forget.name,
             body: Array(name.utf8),
-            replyLimit: Self.nameBytes,
+            replyLimit: Self.replyBytes,
             within: timeout
         ).mapValues(Self.answer)
     }

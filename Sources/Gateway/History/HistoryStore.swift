@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// So a thousand members that come and go cost one transaction a second.
 final class HistoryStore: Sendable {
-    /// From a change to its writing; a crash loses no more than that.
+    /// The delay before a change is written; a crash loses no more than that.
     static let pause = Duration.seconds(1)
     /// After a failure, such as a full disk.
     static let pauseAfterFailure = Duration.seconds(10)

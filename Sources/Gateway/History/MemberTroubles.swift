@@ -22,7 +22,7 @@ struct MemberTroubles: Sendable {
         count -= known.count
         known = Self.current(known, lastAnswer)
         if let update = new.update {
-            // Without the first report a direct answer has come since.
+            // Ignores the update if a direct answer has removed its report.
             if let last = known.lastIndex(where: { $0.fact.kind == new.fact.kind }) {
                 known[last] = known[last].replaced(by: update)
             }

@@ -133,7 +133,7 @@ struct ClusterKeyrings: Sendable {
     ) async -> [String: KeyAnswer] {
         var answers = await access.callEach(
             of: members,
-            ClusterKeys.method,
+            PeerMethod.keys.name,
             body: change.call,
             replyLimit: KeyAnswer.callBytes,
             within: timeout

@@ -12,8 +12,6 @@ import Serf
 /// Every member may do so, since each has the keys: `--http-allow` is for clients of the API. A
 /// node that refused would be cut off by the next change.
 final class ClusterKeys: Sendable {
-    /// The method by which pingd nodes ask each other.
-    static let method = "pingd.keys"
 
     private let access: NodeAccess
     let editor: KeyringEditor
@@ -40,8 +38,7 @@ final class ClusterKeys: Sendable {
 
     /// Has the node answer the calls of other members with the response of `/keys`.
     func answerCalls() {
-        access.serve(Self.method) { [editor] request throws(CallError) in
-            let body = try await request.body.collect(upTo: KeyringChange.callBytes)
+        access.answer(.keys) { [editor] body, _ in
             let response: Response
             do throws(Problem) {
                 let change = try KeyringChange(call: body)

@@ -105,9 +105,6 @@ extension KeyringChange {
         return key
     }
 
-    /// Bytes of a call's body: a word, a space, and a key or its name.
-    static let callBytes = 128
-
     /// Reads the body of a call of `pingd.keys` (docs/lane-protocol.md §8).
     init(call body: [UInt8]) throws(Problem) {
         let words = String(decoding: body, as: UTF8.self).split(separator: " ")

@@ -93,7 +93,7 @@ struct MemberMetadata {
             && address.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 
-    /// Whether each of these tags, named by the bytes of its key, has every value of its set.
+    /// Whether all tag filters match; a filter has the bytes of a key, and the required values.
     ///
     /// Reads the metadata once for all tags: a query can name a thousand.
     func hasTags(_ wanted: [[UInt8]: Set<String>]) -> Bool {

@@ -75,7 +75,7 @@ final class NodesRoute: Sendable {
         within timeout: Duration
     ) async -> Response {
         let isSelf = target.prefix { $0 != "?" } == "/" + SelfRoute.method
-        let method = isSelf ? SelfRoute.method : NodeReads.method
+        let method = isSelf ? SelfRoute.method : PeerMethod.read.name
         let body = isSelf ? [] : Array(target.utf8)
         let order = CallOrder(member, method, body: body, timeout: timeout)
         switch await order.reply(atMost: Self.answerBytes, by: access.call) {
@@ -97,9 +97,6 @@ final class NodesRoute: Sendable {
 ///
 /// The body of the call is the path and the query of a GET (docs/lane-protocol.md §8).
 struct NodeReads: Sendable {
-    static let method = "pingd.read"
-    /// Bytes of a path with its query.
-    private static let targetBytes = 8_192
     /// How much earlier than the caller gives up the answer must be there.
     private static let margin = Duration.milliseconds(500)
 
@@ -119,8 +116,7 @@ struct NodeReads: Sendable {
     }
 
     func answerCalls(of access: NodeAccess) {
-        access.serve(Self.method) { request throws(CallError) in
-            let body = try await request.body.collect(upTo: Self.targetBytes)
+        access.answer(.read) { body, request in
             let target = String(decoding: body, as: UTF8.self)
             guard Self.isReadable(target) else {
                 return RemoteAnswer(Problem.server(.notFound(path: target)).response).bytes

@@ -194,7 +194,7 @@ final class Outbox: Sendable {
         )
         let call = CallOrder(
             name,
-            Feed.batchMethod,
+            PeerMethod.deliver.name,
             body: batch.bytes,
             timeout: Self.callTimeout
         )

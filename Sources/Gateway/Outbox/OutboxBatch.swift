@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Journal
-package import Memberlist
+import Memberlist
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
 /// (docs/lane-protocol.md §8).
@@ -109,12 +109,8 @@ struct OutboxReply: Equatable, Sendable {
 }
 
 extension Feed {
-    /// The method whose calls carry batches.
-    package static let batchMethod = "pingd.deliver"
-
     /// Stores a batch of another member's outbox; the sender keeps it until this returns.
-    package func receiveBatch(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        let bytes = try await request.body.collect(upTo: OutboxBatch.byteLimit)
+    func receiveBatch(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let batch = OutboxBatch(bytes) else {
             throw .failed("the request is not a batch of messages")
         }

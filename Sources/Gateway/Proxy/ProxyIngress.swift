@@ -66,7 +66,7 @@ final class ProxyIngress: Sendable {
         let isWhole = body.count <= Self.callBytes
         let order = CallOrder(
             member,
-            ProxyService.method,
+            PeerMethod.proxy.name,
             body: isWhole ? body : Array(body[..<Self.callBytes]),
             isStreamed: isStreamed || !isWhole,
             timeout: nil

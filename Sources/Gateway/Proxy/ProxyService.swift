@@ -3,7 +3,7 @@
 import GatewayAPI
 import HTTP1
 package import HTTPClient
-package import Memberlist
+import Memberlist
 import Messaging
 package import Reactor
 import Synchronization
@@ -37,8 +37,6 @@ package struct ProxySettings: Sendable, Equatable {
 
 /// Serves calls that carry requests for the application beside this node.
 package final class ProxyService: Sendable {
-    /// The name of the method.
-    static let method = "pingd.proxy"
 
     /// Fields that the request has from this node, or not at all.
     private static let replaced: [StaticString] = ["expect", "host"]
@@ -76,11 +74,6 @@ package final class ProxyService: Sendable {
     var patience: Duration { settings.timeout + .seconds(5) }
 
     package func stop() { upstream?.stop() }
-
-    /// Has a node with these settings serve the calls of other members.
-    package func serve(in settings: inout NodeSettings) {
-        settings.methods[Self.method] = { self.take($0) }
-    }
 
     /// Serves a call on the node's thread; returns the listener for the call's events.
     func take(_ call: IncomingCall) -> CallListener {

@@ -37,7 +37,7 @@ struct PublicAddress: Equatable, Sendable {
         "location", "content-location", "service-worker-allowed", "refresh", "set-cookie",
     ]
 
-    /// Leads what a response says of the application back through the proxy.
+    /// Rewrites the URLs and cookie paths of a response to the proxy's address.
     ///
     /// The functions below get each byte of a value as one character (`HeaderFields.change`).
     ///

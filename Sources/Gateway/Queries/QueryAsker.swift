@@ -87,7 +87,7 @@ final class QueryAsker: Sendable {
             for member in members {
                 let call = CallOrder(
                     member,
-                    QueryMessage.method,
+                    PeerMethod.query.name,
                     body: body,
                     timeout: order.timeout ?? Self.usualTimeout
                 )
@@ -146,8 +146,6 @@ extension ContinuousClock.Instant {
 /// The body of a `pingd.query` call (docs/lane-protocol.md §8): the length of the query's name in
 /// one byte, the name, and the payload.
 struct QueryMessage: Equatable, Sendable {
-    static let method = "pingd.query"
-
     var name: String
     var payload: [UInt8]
 

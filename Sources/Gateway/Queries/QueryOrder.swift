@@ -7,7 +7,7 @@ import Wire
 
 /// A query that a client has this node ask: what, whom, and for how long.
 struct QueryOrder: Sendable {
-    /// The most members that an answer may also come over.
+    /// The largest relay factor.
     private static let relayLimit: UInt8 = 8
 
     let name: String

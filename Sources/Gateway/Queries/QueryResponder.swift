@@ -16,9 +16,7 @@ struct QueryResponder: Sendable {
 
     /// Answers the queries that come over lanes.
     func answerCalls() {
-        access.serve(QueryMessage.method) { [broker] request throws(CallError) in
-            // One byte more than the longest name.
-            let body = try await request.body.collect(upTo: broker.bodyLimit + 256)
+        access.answer(.query) { body, request throws(CallError) in
             guard let query = QueryMessage(body) else {
                 throw .failed("the request is not a query")
             }

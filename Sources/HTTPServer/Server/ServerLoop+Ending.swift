@@ -83,7 +83,7 @@ extension Session {
         endTurn()
     }
 
-    /// Gives an open request the response of its deadline, because the server ends.
+    /// Answers an open request as if it had timed out, because the server ends.
     func cutOff() {
         guard !isClosed else { return }
         if let pending, case .later(_, let onDeadline) = pending.kind {

@@ -64,25 +64,21 @@ extension NodeLoop {
         acknowledgement: ManualAcknowledgement? = nil
     ) {
         guard !takeSerfMessage(payload, by: path) else { return }
-        let message = ReceivedMessage(payload: payload, source: source?.text, path: path)
+        let name =
+            switch path {
+            case .local: participant.name.text
+            case .packet: source.flatMap { senders.name(at: $0, participant) }
+            case .stream, .lane: sender
+            }
+        let message = ReceivedMessage(
+            payload: payload,
+            source: source?.text,
+            path: path,
+            sender: name
+        )
         counters[.eventsLost] += subscribers.messages.publish(message)
-        if let news = settings.news {
-            let sender =
-                switch path {
-                case .local: participant.name.text
-                case .packet: source.flatMap { senders.name(at: $0, participant) }
-                case .stream, .lane: sender
-                }
-            let isGossip = path == .packet && isReadingCompound
-            news(
-                .received(
-                    message,
-                    sender: sender,
-                    isGossip: isGossip,
-                    acknowledgement: acknowledgement
-                )
-            )
-        }
+        let isGossip = path == .packet && isReadingCompound
+        settings.news?(.received(message, isGossip: isGossip, acknowledgement: acknowledgement))
         if settings.announcesLeaveToSerf { serfClock.witness(userMessage: payload) }
         if let outputs = conversation?.receive(payload, at: loop.now) { converse(outputs) }
     }
@@ -221,6 +217,11 @@ public struct ReceivedMessage: Sendable, Equatable {
     public let source: String?
     /// How the message travelled.
     public let path: MessagePath
+    /// The name of the member that has sent it, if that is known.
+    ///
+    /// A lane knows its peer. For a packet, it is the member at the source address, which can be
+    /// forged. A stream does not tell.
+    public let sender: String?
 }
 
 /// An event for `NodeSettings.news`.
@@ -235,16 +236,10 @@ package enum NodeEvent: Sendable {
     case serf(SerfOutput)
     /// A message has arrived.
     ///
-    /// `sender` is the name of the sending member, or of this node. For a packet it is the member
-    /// at the source address, which can be forged. `isGossip` is set if the message shared its
-    /// packet with others, as broadcasts do: it may then be a repetition. `acknowledgement` is set
-    /// if the sender keeps the message until then (`NodeSettings.acknowledgesMessages`).
-    case received(
-        ReceivedMessage,
-        sender: String?,
-        isGossip: Bool,
-        acknowledgement: ManualAcknowledgement? = nil
-    )
+    /// `isGossip` is set if the message shared its packet with others, as broadcasts do: it may
+    /// then be a repetition. `acknowledgement` is set if the sender keeps the message until then
+    /// (`NodeSettings.acknowledgesMessages`).
+    case received(ReceivedMessage, isGossip: Bool, acknowledgement: ManualAcknowledgement? = nil)
 }
 
 /// Acknowledges a message that came over a lane; any thread may do so, once.

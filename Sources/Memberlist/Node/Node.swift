@@ -54,6 +54,47 @@ public final class Node: Sendable {
         return try outcome.get()
     }
 
+    /// Runs a node for as long as `body` does.
+    ///
+    /// When `body` returns, or its task is cancelled, the node leaves the cluster. When `body`
+    /// throws for another reason, the node only shuts down, so that the others report it as dead.
+    /// Either way its sockets are closed when this returns.
+    ///
+    /// ```swift
+    /// try await Node.run(settings, logger: logger) { node in
+    ///     for try await event in node.events { print(event) }
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - settings: as for ``start(_:logger:)``.
+    ///   - logger: gets the node's log.
+    ///   - leaveTimeout: the longest time for telling the other members of the leave.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work of the program.
+    /// - Returns: what `body` returns.
+    /// - Throws: a ``NodeStartError``, or the error of `body`.
+    public static func run<Value>(
+        _ settings: NodeSettings,
+        logger: Logger = Logger(label: "memberlist"),
+        leaveTimeout: Duration = .seconds(10),
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: (Node) async throws -> Value
+    ) async throws -> Value {
+        let node = try await start(settings, logger: logger)
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(node)) } catch { result = .failure(error) }
+        let hasFailed = if case .failure = result { !Task.isCancelled } else { false }
+        if !hasFailed {
+            // Not `leave(timeout:)`, which a cancelled task would not wait for.
+            await withCheckedContinuation { continuation in
+                node.leave(timeout: leaveTimeout) { _ in continuation.resume() }
+            }
+        }
+        await node.shutdown()
+        return try result.get()
+    }
+
     private static func startThread(
         _ settings: NodeSettings,
         _ logger: Logger,

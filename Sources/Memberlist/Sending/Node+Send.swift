@@ -87,8 +87,7 @@ package struct SendOrder: Sendable {
     }
 }
 
-/// Belongs to the node that carries out a request, or to the client that gives the request up,
-/// whichever takes it first.
+/// A flag that decides between starting a request and timing it out: only the first taker wins.
 ///
 /// A client that has taken it knows that nothing was done, however late the node comes to the
 /// request.

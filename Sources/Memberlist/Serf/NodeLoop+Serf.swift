@@ -80,7 +80,7 @@ extension NodeLoop {
         member.state == .dead && serf?[member.name]?.status == .left
     }
 
-    /// Follows what intents say of members that were gone before.
+    /// Applies a late leave or reap to a dead member.
     private func follow(_ change: SerfChange) {
         switch change {
         case .left(let member): reportLate(member)

@@ -128,7 +128,7 @@ struct BroadcastFairness: Equatable, Sendable {
         case piggyback
     }
 
-    /// User broadcasts go first into one of so many packets.
+    /// User broadcasts have priority in every fourth packet.
     static let length = 4
 
     private var gossiped = 0

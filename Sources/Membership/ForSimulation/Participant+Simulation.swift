@@ -123,7 +123,7 @@ package struct Vitals: Equatable, Sendable {
     package let incarnation: Incarnation
     package let memberCount: Int
     package let queuedBroadcasts: Int
-    /// Grows at the latest when an announcement that was believed is no longer believed.
+    /// Grows whenever an announcement is replaced, or its member stops being alive.
     package let revisions: UInt64
     package let nextDeadline: Instant?
     /// The number of this node's own announcement; 0 without `AnnouncementNumbers`.

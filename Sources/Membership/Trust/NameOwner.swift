@@ -37,7 +37,7 @@ extension Participant {
         }
     }
 
-    /// Sends a goodbye once to the member that it is about, unless it came from there.
+    /// Forwards a leave message once to the member that it names, unless it came from there.
     ///
     /// A member that lives refutes it at once. Members that have left receive no gossip, so without
     /// this packet it would hear of its leave at its next push/pull, half a minute later or more.

@@ -9,7 +9,7 @@ struct MemberFile {
     private static let limitBytes = 16 << 20
     private static let longestPause = Duration.seconds(30)
     private static let commandLimit = Duration.seconds(300)
-    /// Members of which standard error says why they were left out.
+    /// The most skipped members that are reported.
     private static let namedOmissions = 5
 
     private let lines: MemberLines

@@ -3,14 +3,13 @@
 import Gateway
 import Journal
 import Logging
-import Memberlist
 import Reactor
 
 /// Opens the journal (`--data-dir`) at the start, and makes the parts that it keeps: the feed, the
 /// history, and the members from before a restart.
 extension Daemon {
     /// How many members from before a restart are asked at the start whether they live.
-    private static let formerMembers = 16
+    private static let formerMemberLimit = 16
 
     /// Opens the journal in the directory of `--data-dir`.
     func openJournal() throws(StartFailure) -> JournalStore? {
@@ -30,34 +29,14 @@ extension Daemon {
         }
     }
 
-    /// Makes the history of members, and lets the node dial those from before a restart.
-    func remember(_ journal: JournalStore?, _ settings: inout NodeSettings)
-        async throws(StartFailure) -> MemberHistory
-    {
-        let history = try await makeHistory(journal)
-        let hear = settings.news
-        settings.news = { news in
-            history.hear(news)
-            hear?(news)
-        }
-        if let journal { try await recallMembers(journal, &settings) }
-        return history
-    }
-
-    /// Keeps the members in the journal, and lets the node dial those from before a restart.
-    private func recallMembers(_ journal: JournalStore, _ settings: inout NodeSettings)
-        async throws(StartFailure)
-    {
-        let memory = MemberMemory(journal)
-        let hear = settings.news
-        settings.news = { news in
-            memory.hear(news)
-            hear?(news)
-        }
+    /// The members from before a restart, which the node dials at its start.
+    func formerMembers(
+        in journal: JournalStore?
+    ) async throws(StartFailure) -> [(name: String, address: String)] {
         // `--join-once` must reach an address of `--join`, and no other.
-        guard !configuration.joinOnce else { return }
+        guard let journal, !configuration.joinOnce else { return [] }
         do throws(JournalError) {
-            settings.formerMembers = try await memory.formerMembers(limit: Self.formerMembers)
+            return try await MemberMemory(journal).formerMembers(limit: Self.formerMemberLimit)
         } catch {
             throw StartFailure(error)
         }
@@ -78,7 +57,7 @@ extension Daemon {
     }
 
     /// Makes the history of members, which goes on in the journal if there is one.
-    private func makeHistory(_ journal: JournalStore?) async throws(StartFailure) -> MemberHistory {
+    func makeHistory(_ journal: JournalStore?) async throws(StartFailure) -> MemberHistory {
         let retention = configuration.gateway.retention
         guard let journal else { return MemberHistory(retention: retention) }
         do throws(JournalError) {

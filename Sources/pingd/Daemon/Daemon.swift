@@ -75,25 +75,13 @@ struct Daemon: Sendable {
     private func start(_ journal: JournalStore?) async throws(StartFailure) -> (Node, Gateway) {
         try makeKeyring()
         let node: Node
-        let feed = try await makeFeed(journal)
-        var parts = GatewayParts(feed: feed)
-        var nodeSettings = configuration.nodeSettings(transcript: transcript)
-        nodeSettings.news = { [serf = parts.serf] news in
-            if case .serf(let output) = news { serf.hear(output) }
-            feed.hear(news)
-        }
-        parts.history = try await remember(journal, &nodeSettings)
-        nodeSettings.acknowledgesMessages = feed.acknowledgesMessages
-        nodeSettings.acceptedBefore = { feed.accepted(of: $0) }
-        nodeSettings.nextSerfEventTime = feed.nextSerfEventTime
-        let proxy = try makeProxy()
-        parts.proxy = proxy
-        proxy.serve(in: &nodeSettings)
-        nodeSettings.serve(Feed.batchMethod, feed.receiveBatch)
-        nodeSettings.serve(Feed.eventMethod, feed.receiveEvents)
-        nodeSettings.serveOthers(parts.calls.answer)
-        nodeSettings.metricsFactory = parts.metrics
+        var parts = GatewayParts(feed: try await makeFeed(journal))
+        parts.history = try await makeHistory(journal)
+        parts.proxy = try makeProxy()
         parts.hooks = gatewayHooks(journal)
+        var nodeSettings = configuration.nodeSettings(transcript: transcript)
+        nodeSettings.formerMembers = try await formerMembers(in: journal)
+        parts.attach(to: &nodeSettings)
         node = try await awaitingAddress { [nodeSettings] () async throws(StartFailure) in
             do throws(NodeStartError) {
                 return try await Node.start(nodeSettings, logger: logger)
