@@ -43,8 +43,7 @@ import Testing
             let payload: [UInt8] = [0xFF, 0]
             served.feed.hear(
                 .received(
-                    .init(payload: payload, source: nil, path: .stream),
-                    sender: nil,
+                    .init(payload: payload, source: nil, path: .stream, sender: nil),
                     isGossip: false
                 )
             )

@@ -10,6 +10,7 @@ import multiprocessing
 import os
 import random
 import shutil
+import signal
 import sys
 import tempfile
 import time
@@ -121,12 +122,20 @@ def main() -> int:
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
     os.umask(0o077)
+    # Each run then ends its nodes.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     runs = [multiprocessing.Process(target=run_variant, args=(number, options))
             for number in range(len(VARIANTS))]
     for run in runs:
         run.start()
-    for run in runs:
-        run.join()
+    try:
+        for run in runs:
+            run.join()
+    except KeyboardInterrupt:
+        for run in runs:
+            run.join(1)
+            run.terminate()
+        return 130
     return 1 if any(run.exitcode for run in runs) else 0
 
 
