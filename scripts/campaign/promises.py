@@ -309,10 +309,14 @@ class MemberLists(Promise):
 
     def violations(self) -> Iterator[str]:
         yield from super().violations()
-        episode, reader = self.episode, self.readers[self.node]
+        episode = self.episode
+        # A node that has forgotten its members takes the view of the member that it joins.
+        witnesses = self.readers.values() if self.may_forget(self.node) else [
+            self.readers[self.node]]
         for at, names in self.files:
             for name in self.cluster.names - names if at >= episode.begun else ():
-                if episode.is_spared(name) and not reader.has_lost(name, episode.begun):
+                if episode.is_spared(name) and not any(
+                        reader.has_lost(name, episode.begun) for reader in witnesses):
                     yield f"the file of {self.node} lacked {name}, which was well"
         if not self.files or self.files[-1][1] != self.cluster.names:
             yield f"the file of {self.node} was not loaded with all members"
