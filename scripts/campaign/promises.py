@@ -310,16 +310,19 @@ class MemberLists(Promise):
     def violations(self) -> Iterator[str]:
         yield from super().violations()
         episode = self.episode
-        # A node that has forgotten its members takes the view of the member that it joins.
-        witnesses = self.readers.values() if self.may_forget(self.node) else [
-            self.readers[self.node]]
         for at, names in self.files:
             for name in self.cluster.names - names if at >= episode.begun else ():
-                if episode.is_spared(name) and not any(
-                        reader.has_lost(name, episode.begun) for reader in witnesses):
+                if episode.is_spared(name) and not self.may_lack(name):
                     yield f"the file of {self.node} lacked {name}, which was well"
         if not self.files or self.files[-1][1] != self.cluster.names:
             yield f"the file of {self.node} was not loaded with all members"
+
+    def may_lack(self, name: str) -> bool:
+        begun = self.episode.begun
+        if not self.may_forget(self.node):
+            return self.readers[self.node].has_lost(name, begun)
+        # Such a node learns only the members that are alive for the member that it joins.
+        return any(reader.doubts.get(name, 0) >= begun for reader in self.readers.values())
 
 
 class Keys(Promise):

@@ -27,6 +27,8 @@ class Reader:
         self.gaps: list[float] = []
         # When the node said that a member is dead or has left, and the member's name.
         self.losses: list[tuple[float, str]] = []
+        # By the name of a member: when the node last said that it is suspect, dead or has left.
+        self.doubts: dict[str, float] = {}
 
     def has_gap(self, since: float) -> bool:
         return bool(self.gaps) and self.gaps[-1] >= since
@@ -69,8 +71,10 @@ class StreamReader(Reader):
             self.messages.append(data["text"])
         elif kind == "gap":
             self.gaps.append(time.monotonic())
-        elif kind in ("member-dead", "member-leave"):
-            self.losses.append((time.monotonic(), data["member"]["name"]))
+        elif kind in ("member-suspect", "member-dead", "member-leave"):
+            self.doubts[data["member"]["name"]] = time.monotonic()
+            if kind != "member-suspect":
+                self.losses.append((time.monotonic(), data["member"]["name"]))
 
 
 class Handler(Reader):
