@@ -107,10 +107,12 @@ import Testing
     @Test func `a rotation stops if the node has lost members of its first step`() throws {
         let web2 = #",{"name":"web2","status":"done"}"#
         let server = try CannedServer { count in
-            .json(Self.answer(id: "new1", keys: ["old1"], others: count < 2 ? web2 : ""))
+            let others = count < 2 ? web2 : ""
+            return .json(Self.answer(id: "new1", keys: ["old1"], others: others, dead: #""web9""#))
         }
         let outcome = try run(["keys", "rotate"], server)
         #expect(outcome.status == 2 && outcome.errors.contains("pingctl: web2: "))
+        #expect(outcome.errors.contains("before they start again: web9"))
         #expect(!server.requests.contains { $0.hasPrefix("DELETE") })
     }
 

@@ -93,9 +93,10 @@ private struct KeyRotation {
             return false
         }
         let used = try node.changeAllKeys(uploading: KeyFile.use(of: id))
-        guard take(used, "used"), try remove(former.subtracting(unused)) else { return false }
-        session.warn(of: used.body)
-        return true
+        // From here on members encrypt with the new key, also if a step fails.
+        defer { session.warn(of: used.body) }
+        guard take(used, "used") else { return false }
+        return try remove(former.subtracting(unused))
     }
 
     private mutating func remove(_ ids: Set<String>) throws(PingctlError) -> Bool {
