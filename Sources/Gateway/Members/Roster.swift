@@ -94,7 +94,7 @@ final class Roster: Sendable {
         table &+ changes &- (isComplete ? 0 : 1)
     }
 
-    /// Finds a member in any state; throws if there is none of that name, or none is known yet.
+    /// Finds a member in any state; throws for an unknown name, with 503 before the join.
     func member(named name: String) throws(Problem) -> Member {
         if let member = table.snapshot().member(named: name), member.isPresent { return member }
         return try soFar.member(named: name)
@@ -182,7 +182,7 @@ final class Roster: Sendable {
 }
 
 extension RosterSnapshot {
-    /// Finds a member in any state; throws if there is none of that name, or none is known yet.
+    /// Finds a member in any state; throws for an unknown name, with 503 before the join.
     func member(named name: String) throws(Problem) -> Member {
         if let member = snapshot.member(named: name) { return member }
         throw isComplete ? .noSuchMember(name, in: snapshot) : .membersNotKnown

@@ -57,7 +57,7 @@ struct RotateKeysCommand: NodeCommand {
 
 /// Replaces the keys of the members that were alive at its beginning, and shows each step.
 private struct KeyRotation {
-    /// From so many keys in a ring on, the unused ones are removed first; a ring has room for 16.
+    /// If a ring has this many of its 16 keys, the rotation first removes the unused keys.
     private static let crowdedRing = 5
 
     /// The members and their keys before the first step.

@@ -68,13 +68,13 @@ struct SerfSetting {
         .init("statsite_addr", nil, .nothing),
     ]
 
-    /// What to write for Serf's keys among these; `nil` if there are none.
+    /// Advice that names pingd's settings for Serf's keys; `nil` without a key of Serf.
     static func advice(onKeys keys: [String]) -> String? {
         let found = keys.compactMap { key in all.first { $0.key == key } }
         return advice(found.map { ($0.key, $0.counterpart) }, prefix: "")
     }
 
-    /// What to write for Serf's flags among the arguments; `nil` if there are none.
+    /// Advice that names pingd's flags for Serf's flags; `nil` without a flag of Serf.
     static func advice(onArguments arguments: [String]) -> String? {
         var found: [(given: String, counterpart: Counterpart)] = []
         for argument in arguments where argument.hasPrefix("-") {
