@@ -119,6 +119,16 @@ import Testing
         #expect(roster.isComplete)
     }
 
+    @Test func `the first node to answer does not complete the list while others may answer`() {
+        let node = Self.node()
+        node.script.withLock { $0.readiness.isDialling = true }
+        let roster = Roster(node.table, history: MemberHistory(), timeouts: Self.never)
+        Self.join(node, finding: ["new"])
+        #expect(!roster.isComplete)
+        node.script.withLock { $0.readiness.isDialling = false }
+        #expect(roster.isComplete)
+    }
+
     /// The history of a node whose members `db` and `web` were alive when it last ran.
     private static func restartedHistory() async throws -> MemberHistory {
         let journal = try DataFolder().open()

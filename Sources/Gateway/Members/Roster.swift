@@ -136,6 +136,8 @@ final class Roster: Sendable {
         guard mayComplete(readiness), readiness.hasJoined || search != .discovery else {
             return false
         }
+        // The first node to answer may have just started too, and know no other member.
+        guard !readiness.isDialling else { return false }
         let snapshot = table.snapshot()
         guard history.remembered.allSatisfy({ snapshot.member(named: $0) != nil }) else {
             return false

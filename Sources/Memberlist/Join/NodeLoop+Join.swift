@@ -174,6 +174,7 @@ extension NodeLoop {
     func joinInBackground(_ addresses: [String], pause: Duration = firstPause) {
         isJoining = true
         published.readiness.wantsToJoin = !settings.join.isEmpty
+        published.readiness.isDialling = true
         let attempt = JoinAttempt { [weak self] attempt in
             self?.backgroundJoinEnded(addresses, attempt, pause: pause)
         }
@@ -185,6 +186,7 @@ extension NodeLoop {
         _ attempt: JoinAttempt,
         pause: Duration
     ) {
+        defer { published.readiness.isDialling = false }
         guard !participant.isLeaving else { return }
         let report = attempt.report
         if report.contacted > 0 {

@@ -257,6 +257,8 @@ extension Node {
         /// Why the last attempt to join failed, for some addresses of the join list, as `ADDRESS:
         /// REASON` without a full stop.
         package internal(set) var joinFailures: [String] = []
+        /// Whether the node still waits for some addresses of its join list to answer.
+        package internal(set) var isDialling = false
 
         /// Whether the node is not leaving, and has joined if it was to join.
         ///

@@ -26,7 +26,7 @@ final class Published: Sendable {
 
     var version: UInt64 { latestVersion.load(ordering: .acquiring) }
 
-    /// A change of `isReady` or `hasJoined` runs the hooks, like a new snapshot.
+    /// A change of `isReady`, `hasJoined` or `isDialling` runs the hooks, like a new snapshot.
     var readiness: Node.Readiness {
         get { state.withLock { $0.readiness } }
         set {
@@ -35,6 +35,7 @@ final class Published: Sendable {
                 let isNews =
                     state.readiness.isReady != newValue.isReady
                     || state.readiness.hasJoined != newValue.hasJoined
+                    || state.readiness.isDialling != newValue.isDialling
                 return isNews ? state.hooks : []
             }
             for hook in hooks { hook() }
