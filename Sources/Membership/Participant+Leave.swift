@@ -33,6 +33,19 @@ extension Participant {
         return drain()
     }
 
+    /// Sends the leave message to a few different members at once; call this after `leave(at:)`.
+    ///
+    /// Gossip counts each copy, also one that is lost. All copies could go to one member that has just
+    /// crashed, and the others would then find this node dead.
+    package mutating func sendLeaveDirectly() -> [Output] {
+        guard isLeaving, !leaveFinished else { return [] }
+        let message = Dead(incarnation: local.incarnation, node: name, from: name).encoded()
+        for slot in pickMembers(settings.gossipNodes, where: { $0.state($1) == .alive }) {
+            sendPlain(message, to: table[slot])
+        }
+        return drain()
+    }
+
     /// The longest metadata that fits into one packet with the rest of the announcement.
     private func metadataLimit(for metadata: [UInt8]) -> Int {
         let most = MembershipSettings.maximumMetadata

@@ -54,6 +54,18 @@ import Wire
         participant.checkInvariants()
     }
 
+    @Test func `a leave goes at once to different members that are alive`() {
+        var participant = Participant.fixture(chatty, peers: 3)
+        let dead = Dead(incarnation: 1, node: "n0", from: "n1")
+        _ = participant.receive(.dead(dead), from: home(99), at: .origin)
+        #expect(participant.sendLeaveDirectly() == [])
+        _ = participant.leave(at: .origin)
+        let sent = participant.sendLeaveDirectly().sent
+        let leave = Message.dead(Dead(incarnation: 1, node: "self", from: "self"))
+        #expect(sent.map(\.message) == [leave, leave])
+        #expect(Set(sent.map(\.to)) == [home(11), home(12)])
+    }
+
     @Test func `when the last of the company leaves too, there is nobody left to tell`() {
         var participant = Participant.fixture(chatty, peers: 1)
         _ = participant.start(at: .origin)
