@@ -109,6 +109,7 @@ let programs: [Target] = [
     program("pingsim", "Simulation", argumentParser),
     program("embedded-node", "Memberlist", logging, in: "Sources/Examples/embedded-node"),
     program("calling-node", "Memberlist", logging, in: "Sources/Examples/calling-node"),
+    program("ping-pong", "Memberlist", logging, in: "Sources/Examples/ping-pong"),
     benchmark("codec", "Membership", "Wire", "Determinism"),
     benchmark("http1", "HTTP1", "Determinism"),
     benchmark("journal", "Journal"),
@@ -145,7 +146,7 @@ let testing: [Target] = [
     tests("pingd", "pingd"),
     tests("pingctl", "pingctl"),
     tests("pingsim", "pingsim"),
-    tests("Example", "embedded-node", "calling-node", "pingd"),
+    tests("Example", "embedded-node", "calling-node", "ping-pong", "pingd"),
     tests(
         "Fuzz",
         "WireSecurity",

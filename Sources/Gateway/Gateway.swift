@@ -3,8 +3,8 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
-package import Logging
-package import Memberlist
+import Logging
+import Memberlist
 import Messaging
 import Reactor
 package import TLS
@@ -95,38 +95,18 @@ package final class Gateway: Sendable {
         }
     }
 
-    /// Starts the API of `node`, which listens when this returns.
-    package static func start(
-        _ settings: GatewaySettings,
-        node: Node,
-        _ parts: GatewayParts,
-        logger: Logger
-    ) throws(GatewayStartError) -> Gateway {
-        let access = NodeAccess(node, history: parts.history, search: settings.search)
-        return try start(settings, access: access, parts, logger: logger)
-    }
-
-    static func start(
-        _ settings: GatewaySettings,
-        access: NodeAccess,
-        _ parts: GatewayParts,
-        logger: Logger
-    ) throws(GatewayStartError) -> Gateway {
+    /// Starts the API, which listens when this returns.
+    package static func start(_ services: GatewayServices) throws(GatewayStartError) -> Gateway {
+        let (settings, logger) = (services.settings, services.logger)
         try validate(settings)
-        let services = GatewayServices(
-            settings,
-            access: access.sharingReports,
-            parts,
-            logger: logger
-        )
         let server = try listen(on: settings.listen, settings, services.routes, logger)
-        services.connect(to: server, logger)
+        services.start(on: server)
         logger.info("HTTP API is listening", metadata: ["address": "\(server.boundAddress)"])
-        guard case .listener(let listener) = settings.proxyPlace else {
+        guard case .listener(let listener) = settings.proxyPlace, let node = services.node else {
             return Gateway(server, nil, services)
         }
         do throws(GatewayStartError) {
-            let proxy = try listen(on: listener, settings, services.proxyRoutes, logger)
+            let proxy = try listen(on: listener, settings, node.proxyRoutes, logger)
             logger.info("proxy is listening", metadata: ["address": "\(proxy.boundAddress)"])
             return Gateway(server, proxy, services)
         } catch {
@@ -145,8 +125,8 @@ package final class Gateway: Sendable {
         // A listener without TLS goes on without it, so client certificates do not protect it.
         if !server.speaksTLS { settings.identity = nil }
         try Self.validate(settings)
-        services.admission.replace(with: AccessPolicy(settings, isUnix: services.isUnix))
-        services.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
+        services.admission.replace(with: AccessPolicy(settings, isUnix: services.settings.isUnix))
+        services.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         services.history.keep(settings.retention)
         var serverSettings = ServerSettings(address: .passed(-1))
         settings.limits.apply(to: &serverSettings)
@@ -161,7 +141,8 @@ package final class Gateway: Sendable {
     package func betweenKeyChanges<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value {
-        await services.keys.editor.betweenChanges(work)
+        guard let editor = services.node?.keys.editor else { return await work() }
+        return await editor.betweenChanges(work)
     }
 
     /// Returns when every HTTP thread has completed a turn since the call, or has ended.
@@ -195,7 +176,7 @@ package final class Gateway: Sendable {
     package func announceEnd() { for server in servers { server.closeAfterResponses() } }
 
     /// Refuses further user events, and gives the accepted ones a moment to reach the members.
-    package func finishEvents() async { await services.eventsAndQueries.finish() }
+    package func finishEvents() async { await services.node?.eventsAndQueries.finish() }
 
     /// Leaves new connections to the next process, if it gets the same socket.
     package func handOver() async { for server in servers { await server.handOver() } }
@@ -204,10 +185,10 @@ package final class Gateway: Sendable {
     ///
     /// Requests that wait for news get their answer at once.
     package func shutdown(grace: Duration) async {
-        services.endWaits()
+        services.node?.endWaits()
         proxyServer?.beginShutdown(grace: grace)
         for server in servers { await server.shutdown(grace: grace) }
-        services.proxy?.stop()
+        services.node?.proxy?.stop()
         await services.history.save()
     }
 }

@@ -4,44 +4,23 @@ package import Journal
 package import Memberlist
 package import PrometheusText
 
-/// The parts of a gateway that a program makes before its node.
-///
-/// The node's settings lead to them, so that they miss no event, call or metric.
+/// The parts of a gateway that its program makes, because they come from settings or the journal.
 package struct GatewayParts: Sendable {
     package let feed: Feed
     package var history = MemberHistory()
     package var calls = CallBroker()
-    package var serf = SerfLink()
     /// `nil` for a node that relays no requests to an application.
     package var proxy: ProxyService?
+    /// Give it to `NodeSettings.metricsFactory` too.
     package var metrics = MetricsRegistry.forNode()
     package var hooks = GatewayHooks()
+    /// See `NodeDelegate.formerMembers`.
+    package var formerMembers: [(name: String, address: String)] = []
+    /// `nil` for a node that does not play ping/pong.
+    package var pingPong: PingPongSettings?
+    var timeouts = Roster.Timeouts()
 
     package init(feed: Feed) { self.feed = feed }
-
-    /// Has a node with these settings tell these parts what it hears, from its start on.
-    ///
-    /// Set all parts before.
-    package func attach(to settings: inout NodeSettings) {
-        let memory = hooks.journal.map { MemberMemory($0) }
-        settings.news = { [feed, history, serf] news in
-            memory?.hear(news)
-            history.hear(news)
-            if case .serf(let output) = news { serf.hear(output) }
-            feed.hear(news)
-        }
-        settings.acknowledgesMessages = feed.acknowledgesMessages
-        settings.acceptedBefore = { [feed] in feed.accepted(of: $0) }
-        settings.nextSerfEventTime = feed.userEvents.marks.nextSerfTime
-        settings.metricsFactory = metrics
-        for (method, handler) in [
-            (PeerMethod.deliver, feed.receiveBatch), (.event, feed.receiveEvents),
-        ] as [(PeerMethod, PeerMethod.Handler)] {
-            settings.serve(method.name, method.answer(with: handler))
-        }
-        if let proxy { settings.methods[PeerMethod.proxy.name] = { proxy.take($0) } }
-        settings.serveOthers(calls.answer)
-    }
 }
 
 /// What the program provides for its gateway.

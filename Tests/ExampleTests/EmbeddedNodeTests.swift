@@ -93,6 +93,17 @@ import Testing
     }
 }
 
+@Suite(.scoped) struct PingPongTests {
+    @Test func `the example plays ping-pong with a pingd`() throws {
+        let pingd = try NodeProcess("alice", ["--ping", "100ms"])
+        let example = try TestProgram(path: "/usr/bin/stdbuf").start(
+            ["-oL", try TestProgram("ping-pong").path, "bob", "0", pingd.address]
+        )
+        #expect(example.output.wait(for: #"Ball(key: "ping""#) != nil, "\(example.errors.text)")
+        #expect(pingd.program.output.wait(for: "key=pong") != nil, "\(pingd.program.output.text)")
+    }
+}
+
 /// The two Python programs that speak to each other through two nodes.
 @Suite(.scoped) struct PythonRPCTests {
     private static let examples = Repository.file("Sources/Examples/python-rpc")

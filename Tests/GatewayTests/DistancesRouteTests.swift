@@ -28,11 +28,12 @@ import Testing
                     Member("node5", .dead, meta: Self.cache), Member("node6", meta: Self.cache),
                 ])
             )
+            let roundTrips: [String: Duration] = [
+                "node2": .milliseconds(2), "node3": .milliseconds(30),
+                "node4": .microseconds(500), "node5": .microseconds(100),
+            ]
+            for (name, time) in roundTrips { served.node.probe(name, in: time) }
             served.node.script.withLock { script in
-                script.roundTrips = [
-                    "node2": .milliseconds(2), "node3": .milliseconds(30),
-                    "node4": .microseconds(500), "node5": .microseconds(100),
-                ]
                 script.call = { order, listener in
                     listener(answers[order.member] ?? .ended(.notCapable))
                     return CallHandle { _ in }

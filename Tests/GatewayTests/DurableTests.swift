@@ -332,14 +332,13 @@ import Testing
             identity: journal.statistics.outboxIdentity,
             entries: [.init(number: 2, payload: Array("lost".utf8))]
         )
-        let call = CallOrder(
-            "node2",
-            PeerMethod.deliver.name,
+        let reply = try await one.node.call(
+            PeerMethod.deliver.rawValue,
+            of: "node2",
             body: batch.bytes,
             timeout: .seconds(60)
         )
-        let outcome = await call.reply(atMost: 99, by: one.gateway.services.access.call)
-        #expect(outcome == .replied(.ok, [UInt8](repeating: 0, count: 8)))
+        #expect(reply == [UInt8](repeating: 0, count: 8))
         for text in ["a", "b", "c"] { try post(text, one) }
         #expect(try texts(two) == ["lost", "a", "b", "c"])
         #expect(try isOutdated(one))

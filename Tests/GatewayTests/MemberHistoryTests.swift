@@ -121,10 +121,10 @@ import Testing
 
     @Test func `a direct answer ends the trouble`() {
         let history = history()
-        let answeredAt = Mutex<Int64?>(nil)
-        history.connect(lastAnswer: { _ in answeredAt.withLock { $0 } }, whenChanged: {})
+        let node = ScriptedNode()
+        history.connect(to: node) {}
         history.hear(.missed("db-1", .refused, at: 1_000))
-        answeredAt.withLock { $0 = 2_000 }
+        node.probe("db-1", in: .milliseconds(1), at: 2_000)
         #expect(history.troubles.isEmpty)
         history.hear(.missed("db-1", .timedOut, at: 3_000))
         #expect(history.troubles["db-1"]?.map(\.atUnixMilliseconds) == [3_000])
@@ -280,7 +280,7 @@ extension MemberHistory {
     func members(in table: MemberSnapshot) -> RosterSnapshot {
         let node = ScriptedNode()
         node.publish(table)
-        return Roster(node.table, history: self).soFar
+        return Roster(node, history: self).soFar
     }
 
     func roster(_ table: MemberSnapshot) -> MemberSnapshot { members(in: table).snapshot }

@@ -15,9 +15,11 @@ import Testing
         let seen = ["a", "b"].map { KnownMember(name: $0, address: "10.0.0.1:7946") }
         try await journal.perform(.updateMembers(seen: seen))
         let memory = MemberMemory(journal)
-        #expect(try await memory.formerMembers(limit: 9).map(\.name) == ["a", "b"])
+        #expect(
+            try await MemberMemory.formerMembers(in: journal, limit: 9).map(\.name) == ["a", "b"]
+        )
         memory.hear(.abandoned("a"))
-        let former = try await memory.formerMembers(limit: 9)
+        let former = try await MemberMemory.formerMembers(in: journal, limit: 9)
         #expect(former.map(\.name) == ["b"])
         #expect(former.map(\.address) == ["10.0.0.1:7946"])
         withExtendedLifetime(folder) {}

@@ -19,24 +19,15 @@ import Testing
         let folder = try DataFolder()
         let journal = try folder.open()
         let feed = try await Feed.keeping(in: journal, logger: quiet)
-        let metrics = MetricsRegistry.forNode()
-        let first = try await node("node1") { settings in
-            settings.news = { feed.hear($0) }
-            settings.metricsFactory = metrics
-        }
-        let second = try await node("node2") { _ in }
         var parts = GatewayParts(feed: feed)
-        parts.metrics = metrics
         parts.hooks.journal = journal
-        var settings = GatewaySettings(version: "1.2.3")
-        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-        let gateway = try Gateway.start(
-            settings,
-            node: first,
-            parts,
-            logger: quiet
+        let station = try await Station.start(
+            .forTest("node1"),
+            GatewaySettings(version: "1.2.3"),
+            parts
         )
-        let served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+        let (first, gateway, served) = (station.node, station.gateway, station.served)
+        let second = try await Node.forTest("node2")
         var failure: (any Error)?
         do {
             try #require(await first.join([second.boundAddress]).contacted == 1)
@@ -54,15 +45,6 @@ import Testing
         await second.shutdown()
         await journal.close()
         if let failure { throw failure }
-    }
-
-    private static func node(
-        _ name: String,
-        _ change: (inout NodeSettings) -> Void
-    ) async throws -> Node {
-        var settings = NodeSettings.forTest(name)
-        change(&settings)
-        return try await Node.forTest(settings)
     }
 
     private static let quiet = Logger.silent

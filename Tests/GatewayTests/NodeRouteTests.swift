@@ -171,27 +171,15 @@ import Testing
 
 /// `GET /probes`, and what `/self` says of who asks.
 @Suite(.scoped) struct ProbesRouteTests {
-    private static let page = LatestProbes.Page(
-        probes: [
-            ProbeResult(
-                number: 7,
-                name: "node2",
-                roundTrip: .microseconds(412),
-                endedAtUnixMilliseconds: 1_795_341_600_000
-            ),
-            ProbeResult(
-                number: 8,
-                name: "a\"b",
-                roundTrip: nil,
-                endedAtUnixMilliseconds: 1_795_341_601_000
-            ),
-        ],
-        last: 8
-    )
+    private static func probedNode() -> ScriptedNode {
+        let node = ScriptedNode()
+        node.probe("node2", in: .microseconds(412))
+        node.probe("a\"b", in: nil, at: 1_795_341_601_000)
+        return node
+    }
 
     @Test func `a probe without an answer has no round-trip time`() async throws {
-        try await ServedNode.run { served in
-            served.node.script.withLock { $0.probes = Self.page }
+        try await ServedNode.run(Self.probedNode()) { served in
             let answer = try served.ask("GET /probes")
             #expect(answer.status == 200)
             #expect(answer.fields["cache-control"] == "no-store")
@@ -206,13 +194,10 @@ import Testing
         }
     }
 
-    @Test func `only what is newer is asked for`() async throws {
-        try await ServedNode.run { served in
-            for path in ["/probes?after=7", "/probes"] {
-                let answer = try served.ask("GET \(path)")
-                #expect(answer.status == 200)
-            }
-            #expect(served.node.script.withLock { $0.probesAskedAfter } == [7, nil])
+    @Test func `only newer probes are listed`() async throws {
+        try await ServedNode.run(Self.probedNode()) { served in
+            let body: ProbesBody = try served.ask("GET /probes?after=7").decoded()
+            #expect(body.probes.map(\.number) == [8])
         }
     }
 
@@ -222,7 +207,6 @@ import Testing
             let answer = try served.ask("GET /probes?\(query)")
             #expect(answer.status == 400)
             #expect(try answer.decoded(ProblemBody.self).code == "invalid-request")
-            #expect(served.node.script.withLock { $0.probesAskedAfter } == [])
         }
     }
 

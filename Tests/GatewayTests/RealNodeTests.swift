@@ -33,36 +33,22 @@ import Testing
         }
     }
 
-    private static func quiet() -> Logger {
-        Logger.silent
-    }
-
-    private static func node(
-        _ name: String,
-        meta: String = "",
-        feed: Feed? = nil
-    ) async throws -> Node {
+    private static func settings(_ name: String, meta: String) -> NodeSettings {
         var settings = NodeSettings.forTest(name)
         settings.profile.tcpTimeout = .seconds(30)
         settings.metadata = Array(meta.utf8)
-        if let feed { settings.news = { feed.hear($0) } }
-        return try await Node.forTest(settings)
+        return settings
     }
 
     private func withPair(_ body: (Pair) async throws -> Void) async throws {
-        let feed = Feed()
-        let first = try await Self.node("node1", meta: #"{"zone":"1a"}"#, feed: feed)
-        let second = try await Self.node(
-            "node2",
-            meta: #"{"pingd":{"v":1,"http":"10.0.0.2:8946"}}"#
+        let station = try await Station.start(
+            Self.settings("node1", meta: #"{"zone":"1a"}"#),
+            GatewaySettings(version: "1"),
+            GatewayParts(feed: Feed())
         )
-        var settings = GatewaySettings(version: "1")
-        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-        let gateway = try Gateway.start(
-            settings,
-            node: first,
-            GatewayParts(feed: feed),
-            logger: Self.quiet()
+        let (first, gateway) = (station.node, station.gateway)
+        let second = try await Node.forTest(
+            Self.settings("node2", meta: #"{"pingd":{"v":1,"http":"10.0.0.2:8946"}}"#)
         )
         let pair = Pair(
             first: first,

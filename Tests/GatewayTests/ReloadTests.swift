@@ -114,7 +114,7 @@ import Testing
                 fields: path == "mirror" ? ["Connection: Upgrade", "Upgrade: mirror"] : []
             )
             if path != "never" { try client.head() }
-            try eventually { proxied.served.gateway.services.proxyCounts.requests.value == 1 }
+            try eventually { proxied.served.gateway.services.node?.proxyCounts.requests.value == 1 }
             try await reload(proxied.served) { $0.allowed = [.read] }
             try client.skipUntilClose()
             try await proxied.settled()
@@ -143,7 +143,7 @@ import Testing
         var router = Router()
         router.admission = { _ in isAllowed.value ? nil : Response(.forbidden) }
         router.on(.get, "/members", for: .read) { _, _ in
-            .parked(deadline: .seconds(60)) { _ in
+            .parked(on: Topic(), deadline: .seconds(60)) { _ in
                 isAllowed.update { $0 = false }
                 return Response()
             }

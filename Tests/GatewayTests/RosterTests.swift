@@ -113,7 +113,7 @@ import Testing
         search: ClusterSearch
     ) {
         let node = Self.node(Node.Readiness(wantsToJoin: false, hasJoined: false, isLeaving: false))
-        let roster = Roster(node.table, history: MemberHistory(), search: search)
+        let roster = Roster(node, history: MemberHistory(), search: search)
         #expect(!roster.isComplete)
         Self.join(node)
         #expect(roster.isComplete)
@@ -122,7 +122,7 @@ import Testing
     @Test func `the first node to answer does not complete the list while others may answer`() {
         let node = Self.node()
         node.script.withLock { $0.readiness.isDialling = true }
-        let roster = Roster(node.table, history: MemberHistory(), timeouts: Self.never)
+        let roster = Roster(node, history: MemberHistory(), timeouts: Self.never)
         Self.join(node, finding: ["new"])
         #expect(!roster.isComplete)
         node.script.withLock { $0.readiness.isDialling = false }

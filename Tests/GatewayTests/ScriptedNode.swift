@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
+import Serf
 import Synchronization
 
 @testable import Gateway
 @testable import Memberlist
 
 /// A node that answers as a test says.
-final class ScriptedNode: Sendable {
+final class ScriptedNode: ClusterNode {
     typealias SendAnswer = Result<[Delivery], SendError>
 
     struct Script: Sendable {
@@ -23,17 +24,10 @@ final class ScriptedNode: Sendable {
             listener(.ended(.notCapable))
             return CallHandle { _ in }
         }
-        /// Methods that the gateway answers.
-        var methods: [String: NodeSettings.CallHandler] = [:]
         var report: NodeReport? = NodeReport(named: "node1")
         var answersReports = true
-        var probes = LatestProbes.Page(probes: [], last: 0)
-        var probesAskedAfter: [UInt64?] = []
-        /// How long members usually take to answer.
-        var roundTrips: [String: Duration] = [:]
         var orders: [SendOrder] = []
-        var hooks: [@Sendable () -> Void] = []
-        var activityHooks: [@Sendable (NodeActivity) -> Void] = []
+        weak var delegate: GatewayServices?
         /// What the node was told to gossip of itself.
         var metadata: [[UInt8]] = []
         /// `nil`: the node never answers.
@@ -66,91 +60,96 @@ final class ScriptedNode: Sendable {
 
     init(timeouts: Roster.Timeouts = Roster.Timeouts()) { self.timeouts = timeouts }
 
-    var table: Roster.Table {
-        Roster.Table(
-            snapshot: { self.script.withLock { $0.snapshot } },
-            version: { self.script.withLock { $0.snapshot.version } },
-            readiness: { self.script.withLock { $0.readiness } }
-        )
+    let (hasLanes, speaksSerf) = (true, false)
+    let latestProbes = LatestProbes(last: 6)
+
+    var snapshot: MemberSnapshot { script.withLock { $0.snapshot } }
+    var snapshotVersion: UInt64 { snapshot.version }
+    var readiness: Node.Readiness { script.withLock { $0.readiness } }
+
+    func perform(_ work: @escaping @Sendable () -> Void) { work() }
+
+    func send(_ order: SendOrder, completion: @escaping @Sendable (SendAnswer) -> Void) {
+        let answer = script.withLock { script in
+            script.orders.append(order)
+            return script.answer(order)
+        }
+        if let answer { completion(answer) }
     }
 
-    func access(_ roster: Roster) -> NodeAccess {
-        NodeAccess(
-            roster: roster,
-            readiness: { self.script.withLock { $0.readiness } },
-            latestProbes: { after in
-                self.script.withLock { script in
-                    script.probesAskedAfter.append(after)
-                    return script.probes
-                }
-            },
-            send: { order, completion in
-                let answer = self.script.withLock { script in
-                    script.orders.append(order)
-                    return script.answer(order)
-                }
-                if let answer { completion(answer) }
-            },
-            broadcast: { payload, _, completion in
-                let answer = self.script.withLock { script in
-                    script.broadcasts.append(payload)
-                    return script.broadcastAnswer
-                }
-                if let answer { completion(answer) }
-            },
-            call: { order, listener in
-                let call = self.script.withLock { $0.call }
-                return call(order, listener)
-            },
-            serve: { method, handler in
-                self.script.withLock { $0.methods[method] = handler }
-            },
-            report: { completion in
-                let (report, answers) = self.script.withLock { ($0.report, $0.answersReports) }
-                if answers { completion(report) }
-            },
-            whenPublished: { hook in self.script.withLock { $0.hooks.append(hook) } },
-            updateMetadata: { bytes, _, completion in
-                let answer = self.script.withLock { script in
-                    script.metadata.append(bytes)
-                    return script.updateAnswer
-                }
-                // As a node does: later, and elsewhere.
-                if let answer { DispatchQueue.global().async { completion(answer) } }
-            },
-            join: { addresses, timeout, completion in
-                let answer = self.script.withLock { script in
-                    script.joins.append(addresses)
-                    return script.joinAnswer
-                }
-                if let answer { completion(answer(addresses)) }
-            },
-            leave: { _, completion in
-                if let answer = self.script.withLock({ $0.leaveAnswer }) { completion(answer) }
-            },
-            keys: { completion in completion(self.script.withLock { $0.keys }) },
-            changeKeys: { change, key, completion in
-                completion(self.script.withLock { $0.changeKeys(change, key) })
-            },
-            whenMeasured: { hook in self.script.withLock { $0.activityHooks.append(hook) } },
-            lastAnswer: { name in
-                self.script.withLock { $0.roundTrips[name] == nil ? nil : 1_795_341_600_000 }
-            },
-            roundTrip: { name in self.script.withLock { $0.roundTrips[name] } }
-        )
+    func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<
+        Int, BroadcastError
+    > {
+        script.withLock { $0.broadcasts.append(payload) }
+        return await orNever(script.withLock { $0.broadcastAnswer })
+    }
+
+    func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
+        let call = script.withLock { $0.call }
+        return call(order, listener)
+    }
+
+    func report(completion: @escaping @Sendable (NodeReport?) -> Void) {
+        let (report, answers) = script.withLock { ($0.report, $0.answersReports) }
+        if answers { completion(report) }
+    }
+
+    func updateMetadata(
+        _ bytes: [UInt8],
+        timeout: Duration,
+        completion: @escaping @Sendable (Result<Void, UpdateError>) -> Void
+    ) {
+        let answer = script.withLock { script in
+            script.metadata.append(bytes)
+            return script.updateAnswer
+        }
+        // As a node does: later, and elsewhere.
+        if let answer { DispatchQueue.global().async { completion(answer) } }
+    }
+
+    func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]? {
+        script.withLock { $0.joins.append(addresses) }
+        let answer = await orNever(script.withLock { $0.joinAnswer })
+        return answer(addresses)
+    }
+
+    func finishCalls(within limit: Duration) async {}
+
+    func leave(timeout: Duration) async throws(LeaveError) {
+        try await orNever(script.withLock { $0.leaveAnswer }).get()
+    }
+
+    func abandon(_ name: String) {}
+
+    func keyring() async -> [[UInt8]]? { script.withLock { $0.keys } }
+
+    func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError) {
+        try script.withLock { $0.changeKeys(change, key) }.get()
+    }
+
+    func withSerf<Value: Sendable>(_ work: @escaping SerfWork<Value>) async -> Result<
+        Value, SerfRefusal
+    >? {
+        nil
+    }
+
+    func ask(_ question: Question) async -> Result<AsyncStream<SerfReply>, SerfRefusal>? { nil }
+
+    private func orNever<Value: Sendable>(_ answer: Value?) async -> Value {
+        await withUnsafeContinuation { if let answer { $0.resume(returning: answer) } }
     }
 
     func publish(_ snapshot: MemberSnapshot) {
-        let hooks = script.withLock { script in
-            script.snapshot = snapshot
-            return script.hooks
-        }
-        for hook in hooks { hook() }
+        script.withLock { $0.snapshot = snapshot }
+        script.withLock { $0.delegate }?.didPublish()
     }
 
     /// Tells what the node has counted, as a node does every 10 s.
-    func measure(_ activity: NodeActivity) {
-        for hook in script.withLock({ $0.activityHooks }) { hook(activity) }
+    func measure(_ activity: NodeActivity) { script.withLock { $0.delegate }?.didMeasure(activity) }
+
+    /// Notes that a member has answered a probe.
+    func probe(_ name: String, in roundTrip: Duration?, at time: Int64 = 1_795_341_600_000) {
+        latestProbes.add(name, roundTrip: roundTrip, endedAtUnixMilliseconds: time)
     }
 
     var lastOrder: SendOrder? { script.withLock { $0.orders.last } }

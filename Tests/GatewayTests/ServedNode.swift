@@ -29,12 +29,10 @@ struct ServedNode {
         let feed = Feed(limits: limits, first: 1)
         var parts = GatewayParts(feed: feed)
         (parts.history, parts.calls, parts.hooks) = (history, calls, hooks)
-        let gateway = try Gateway.start(
-            settings,
-            access: node.access(Roster(node.table, history: history, timeouts: node.timeouts)),
-            parts,
-            logger: .silent
-        )
+        parts.timeouts = node.timeouts
+        let services = GatewayServices(settings, source: node, parts, logger: .silent)
+        node.script.withLock { $0.delegate = services }
+        let gateway = try Gateway.start(services)
         do {
             let served = ServedNode(
                 node: node,

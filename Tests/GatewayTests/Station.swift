@@ -45,8 +45,7 @@ struct Station {
         if serf {
             // With the two packets of the local profile, a query may miss one of three members.
             settings.profile.retransmitMult = 8
-            settings.delegateVersions = .serf
-            (settings.announcesLeaveToSerf, settings.speaksSerf) = (true, true)
+            settings.speaksSerf = true
         }
         settings.join = join
         let feed: Feed
@@ -58,22 +57,29 @@ struct Station {
         var parts = GatewayParts(feed: feed)
         parts.proxy = proxy
         parts.hooks.journal = journal
-        parts.attach(to: &settings)
-        let node = try await Node.forTest(settings)
-        var gatewaySettings = gatewaySettings
+        return try await start(settings, gatewaySettings, parts)
+    }
+
+    static func start(
+        _ settings: NodeSettings,
+        _ gatewaySettings: GatewaySettings,
+        _ parts: GatewayParts
+    ) async throws -> Station {
+        var (settings, gatewaySettings) = (settings, gatewaySettings)
+        settings.metricsFactory = parts.metrics
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-        let gateway = try Gateway.start(
-            gatewaySettings,
-            node: node,
-            parts,
-            logger: logger
-        )
+        let (node, services) = try await Node.start(settings, logger: .silent) {
+            [gatewaySettings] in
+            GatewayServices(gatewaySettings, source: $0, parts, logger: .silent)
+        }
+        TestScope.atEnd { await node.shutdown() }
+        let gateway = try Gateway.start(services)
         TestScope.atEnd { await gateway.shutdown(grace: .zero) }
         let served = ServedNode(
             node: ScriptedNode(),
             address: gateway.address,
             gateway: gateway,
-            feed: feed
+            feed: parts.feed
         )
         return Station(node: node, gateway: gateway, served: served)
     }

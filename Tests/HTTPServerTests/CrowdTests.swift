@@ -15,6 +15,7 @@ import Testing
 
     /// Counts the looks at the requests, and can stop the loop at the first.
     private final class Looks: Sendable {
+        let topic = Topic()
         let isArmed = Atomic<Bool>(false)
         let count = Atomic<Int>(0)
         /// Looks at parked requests before another request was served.
@@ -41,14 +42,14 @@ import Testing
         router.on(.get, "/stream", for: .read) { _, _ in
             .stream(
                 Response(),
-                ResponseStream(on: Topic(1), from: 0) { _, _, _ in
+                ResponseStream(on: looks.topic, from: 0) { _, _, _ in
                     looks.look()
                     return .wait
                 }
             )
         }
         router.on(.get, "/parked", for: .read) { _, _ in
-            .parked(on: Topic(1), deadline: .seconds(60)) { last in
+            .parked(on: looks.topic, deadline: .seconds(60)) { last in
                 looks.look()
                 return last ? text("nothing") : nil
             }
@@ -61,7 +62,7 @@ import Testing
         router.on(.get, "/flood", for: .read) { _, _ in
             .stream(
                 Response(),
-                ResponseStream(on: Topic(2), from: 0) { _, content, _ in
+                ResponseStream(on: Topic(), from: 0) { _, content, _ in
                     content += [UInt8](repeating: 0x78, count: 1_000)
                     return .more
                 }
@@ -100,7 +101,7 @@ import Testing
             try other.send("GET /hello HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try other.response().body == "hello")
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
-            server.wake(Topic(1))
+            looks.topic.wake()
             looks.waitForTheFirst()
             // These bytes are in the socket before the loop looks at the second request.
             try other.send("GET /hello HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -120,9 +121,9 @@ import Testing
             for client in clients { try client.send("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n") }
             try eventually { server.statistics.streams == Self.crowd }
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
-            server.wake(Topic(1))
+            looks.topic.wake()
             looks.waitForTheFirst()
-            for _ in 0..<10 { server.wake(Topic(1)) }
+            for _ in 0..<10 { looks.topic.wake() }
             looks.process()
             try eventually {
                 looks.count.load(ordering: .sequentiallyConsistent) == 2 * Self.crowd
@@ -144,7 +145,7 @@ import Testing
             looks.process()
             looks.isArmed.store(true, ordering: .sequentiallyConsistent)
             for number in 1...20 {
-                server.wake(Topic(1))
+                looks.topic.wake()
                 try eventually {
                     looks.count.load(ordering: .sequentiallyConsistent) >= number
                 }

@@ -107,7 +107,7 @@ import Testing
                 try eventually { began.withLock { $0 } == 1 }
             }
             stage.say("yours")
-            server.wake()
+            stage.topic.wake()
             goOn.signal()
             try eventually { began.withLock { $0 } == 2 }
             // If the response met the end of the client's stream on its way, the server could get

@@ -31,7 +31,7 @@ import Testing
             let client = try TestConnection(server.boundAddress)
             try client.send(later)
             let responder = try await stage.nextResponder()
-            let stream = ResponseStream(on: Topic(4), from: 0) { place, content, occasion in
+            let stream = ResponseStream(on: stage.topic, from: 0) { place, content, occasion in
                 guard case .room = occasion, place < 2 else { return .wait }
                 place += 1
                 content += Array("\(place)\n".utf8)
@@ -42,7 +42,7 @@ import Testing
             responder.complete { text("too many") }
             try client.head()
             #expect(try client.content(2) == "0\n1\n")
-            server.wake(Topic(4))
+            stage.topic.wake()
             #expect(try client.content(1) == "2\n")
             #expect(try client.restUntilClose() == "0\r\n\r\n")
         }
@@ -126,7 +126,7 @@ import Testing
             for client in clients { try client.send(parked) }
             try eventually { server.statistics.parked == 50 }
             stage.say("go")
-            server.wake()
+            stage.topic.wake()
             for client in clients { #expect(try client.response().body == "go") }
             #expect(server.statistics.parked == 0)
         }
@@ -137,9 +137,9 @@ import Testing
             let client = try TestConnection(server.boundAddress)
             try client.send(parked)
             try eventually { server.statistics.parked == 1 }
-            for _ in 0..<1_000 { server.wake() }
+            for _ in 0..<1_000 { stage.topic.wake() }
             stage.say("now")
-            server.wake()
+            stage.topic.wake()
             #expect(try client.response().body == "now")
         }
     }
@@ -168,7 +168,7 @@ import Testing
             try eventually { server.statistics.parked == 1 }
             client = nil
             stage.say("late")
-            server.wake()
+            stage.topic.wake()
             try eventually {
                 server.statistics.parked == 0 && server.statistics.connectionsOpen == 0
             }

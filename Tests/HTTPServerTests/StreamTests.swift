@@ -18,9 +18,10 @@ import Testing
         }
 
         let state = Mutex(State())
+        let topic = Topic()
 
         func stream(from place: UInt64) -> ResponseStream {
-            ResponseStream(on: Topic(1), from: place) { place, content, occasion in
+            ResponseStream(on: topic, from: place) { place, content, occasion in
                 self.state.withLock { $0.next(&place, &content, occasion) }
             }
         }
@@ -73,7 +74,7 @@ import Testing
             #expect(server.statistics.streams == 20)
             for number in 0..<100 {
                 tape.tell(["\(number)"])
-                server.wake(Topic(1))
+                tape.topic.wake()
             }
             let expected = (0..<100).map { "\($0)\n" }.joined()
             for client in clients {
@@ -99,7 +100,7 @@ import Testing
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
             try eventually { server.statistics.streams == 1 }
             tape.tell(["end"])
-            server.wake(Topic(1))
+            tape.topic.wake()
             let all = try client.restUntilClose()
             #expect(all.hasSuffix("\r\n\r\n4\r\nend\n\r\n0\r\n\r\n"))
             #expect(server.statistics.streams == 0)
@@ -130,14 +131,14 @@ import Testing
             let line = String(repeating: "x", count: 999)
             for _ in 0..<100 {
                 tape.tell((0..<200).map { _ in line })
-                server.wake(Topic(1))
+                tape.topic.wake()
             }
             let other = try TestConnection(server.boundAddress)
             try other.send("GET /tape?after=20000 HTTP/1.1\r\nHost: a\r\n\r\n")
             try other.head()
             tape.state.withLock { $0.forgotten = 20_000 }
             tape.tell(["news"])
-            server.wake(Topic(1))
+            tape.topic.wake()
             #expect(try other.content(1) == "news\n")
             // The server ends the stream before the client has read its content.
             try eventually { server.statistics.streams == 1 }

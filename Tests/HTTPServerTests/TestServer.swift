@@ -14,6 +14,7 @@ final class Stage: Sendable {
     let responders = Mutex<[Responder]>([])
     /// The response to `/parked`; requests wait while it is `nil`.
     let word = Mutex<String?>(nil)
+    let topic = Topic()
     /// Clients of `/watched` that have disconnected before their response.
     let gone = Mutex(0)
     /// Responses of `handedOut` that were taken back.
@@ -60,13 +61,13 @@ func testRouter(_ stage: Stage) -> Router {
     }
     router.on(.get, "/parked", for: .read) { request, _ in
         let wait = Duration.milliseconds(Int(request.query.first("ms") ?? "60000")!)
-        return .parked(deadline: wait) { last in
+        return .parked(on: stage.topic, deadline: wait) { last in
             if let word = stage.word.withLock({ $0 }) { return text(word) }
             return last ? text("nothing") : nil
         }
     }
     router.on(.get, "/handed", for: .read) { _, _ in
-        .parked(deadline: .seconds(60)) { _ in
+        .parked(on: stage.topic, deadline: .seconds(60)) { _ in
             stage.word.withLock { $0 } == nil ? nil : Stage.handedOut(by: stage)
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 
@@ -11,9 +12,12 @@ import Testing
     @Test func `an activity has the round trips since the last one, and all that was sent`()
         async throws
     {
-        let (first, second) = try await Cluster.pair()
         let heard = Mutex<[NodeActivity]>([])
-        first.whenMeasured { activity in heard.withLock { $0.append(activity) } }
+        let delegate = TestDelegate(activities: { activity in heard.withLock { $0.append(activity) }
+            })
+        let first = try await Cluster.node("first", delegate: delegate)
+        let second = try await Cluster.node("second")
+        try await second.joins(first)
         let probes = first.probes
         try await within {
             for try await _ in probes { return }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 
@@ -70,8 +71,8 @@ import Testing
 
     static func serving(
         _ calls: @escaping @Sendable (IncomingCall) -> CallListener
-    ) -> (inout NodeSettings) -> Void {
-        { $0.calls = calls }
+    ) -> TestDelegate {
+        TestDelegate(calls: calls)
     }
 
     @Test(arguments: [false, true], ["first", "second"])
@@ -159,7 +160,7 @@ import Testing
     func `a call that nobody answers ends when its time is over`(target: String) async throws {
         let heard = Heard()
         let (first, _) = try await LaneNodeTests.pair(
-            Self.serving { _ in { heard.hear($0) } }
+            delegate: Self.serving { _ in { heard.hear($0) } }
         )
         try await within {
             let order = CallOrder(target, "wait", body: [], timeout: .milliseconds(300))
@@ -176,7 +177,7 @@ import Testing
     func `either side can give a call up`(target: String) async throws {
         let heard = Heard()
         let (first, _) = try await LaneNodeTests.pair(
-            Self.serving { call in
+            delegate: Self.serving { call in
                 if call.method == "refuse" {
                     call.handle.perform(.cancel(.failed))
                 } else {
@@ -207,7 +208,7 @@ import Testing
         target: String
     ) async throws {
         let (first, _) = try await LaneNodeTests.pair(
-            Self.serving { call in
+            delegate: Self.serving { call in
                 { event in
                     guard case .body = event else { return }
                     call.handle.perform(.stop(.tooLarge))
@@ -225,8 +226,11 @@ import Testing
 
     @Test func `a writer waits for who reads`() async throws {
         let taken = Atomic<Int>(0)
-        let first = try await LaneNodeTests.node("first", Self.serving { _ in { _ in } })
-        let second = try await LaneNodeTests.node("second", Self.serving { _ in { _ in } })
+        let first = try await LaneNodeTests.node("first", delegate: Self.serving { _ in { _ in } })
+        let second = try await LaneNodeTests.node(
+            "second",
+            delegate: Self.serving { _ in { _ in } }
+        )
         _ = await second.join([first.boundAddress])
         try await first.waits { $0.member(named: "second")?.state == .alive }
         let order = CallOrder("second", "sleep", body: [], isStreamed: true, timeout: nil)
@@ -260,7 +264,7 @@ import Testing
     @Test func `a member that ends has forgotten what it was asked`() async throws {
         let heard = Heard()
         let (first, second) = try await LaneNodeTests.pair(
-            Self.serving { call in
+            delegate: Self.serving { call in
                 heard.hear(.taken(1))
                 return { _ in }
             }
@@ -281,7 +285,7 @@ import Testing
             return { _ in }
         }
         // The table keeps the dead for longer than the call may take.
-        let (first, second) = try await LaneNodeTests.pair(serving)
+        let (first, second) = try await LaneNodeTests.pair(delegate: serving)
         let order = CallOrder("second", "wait", body: [], timeout: .seconds(3_000))
         let answer = Task { try await Self.call(first, order) }
         for await _ in heard.events { break }

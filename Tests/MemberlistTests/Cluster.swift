@@ -23,11 +23,12 @@ enum Cluster {
 
     static func node(
         _ name: String,
+        delegate: TestDelegate? = nil,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) async throws -> Node {
         var settings = settings(name)
         change(&settings)
-        return try await Node.forTest(settings)
+        return try await Node.forTest(settings, delegate: delegate)
     }
 
     /// Two nodes that know each other.
@@ -52,11 +53,7 @@ extension Node {
 
     /// Returns when the members are as `wanted` says.
     func waits(until wanted: @escaping @Sendable (MemberSnapshot) -> Bool) async throws {
-        let (published, continuation) = AsyncStream<Void>.makeStream()
-        whenPublished { continuation.yield() }
-        if wanted(snapshot) { return }
-        try await within {
-            for await _ in published where wanted(self.snapshot) { return }
+        try await eventually("the members of \(snapshot.localName)") { () async in wanted(snapshot)
         }
     }
 

@@ -3,6 +3,7 @@
 import Determinism
 import Reactor
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 import Wire
@@ -104,8 +105,7 @@ import Wire
         _ log: Log,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) async throws -> Node {
-        try await Cluster.node("observer") { settings in
-            settings.news = { log.hear($0) }
+        try await Cluster.node("observer", delegate: TestDelegate(events: log.hear)) { settings in
             // Members that do not answer stay, and are probed, as long as a slow machine needs.
             settings.profile.suspicionMult = 1_000
             change(&settings)
@@ -278,7 +278,7 @@ extension Node {
     fileprivate var watchedMembers: Int {
         get async {
             await withCheckedContinuation { continuation in
-                post { continuation.resume(returning: $0.silence.count) }
+                post { continuation.resume(returning: $0.evidence.silence.count) }
             }
         }
     }

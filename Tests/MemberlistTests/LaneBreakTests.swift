@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 import Wire
@@ -11,6 +12,7 @@ import Wire
 @Suite(.scoped, .unlabelled) struct LaneBreakTests {
     /// Two nodes without probes; a proxy carries the streams to the second one.
     static func pair(
+        receiver: TestDelegate? = nil,
         _ change: @escaping (inout NodeSettings) -> Void = { _ in }
     ) async throws -> (Node, Node, StreamProxy) {
         let proxy = try StreamProxy()
@@ -18,7 +20,7 @@ import Wire
             $0.profile.probeInterval = .zero
             change(&$0)
         }
-        let second = try await behind(proxy, "second", change)
+        let second = try await behind(proxy, "second", delegate: receiver, change)
         _ = await second.join([first.boundAddress])
         try await first.waits { $0.member(named: "second")?.state == .alive }
         return (first, second, proxy)
@@ -27,9 +29,10 @@ import Wire
     static func behind(
         _ proxy: StreamProxy,
         _ name: String,
+        delegate: TestDelegate? = nil,
         _ change: @escaping (inout NodeSettings) -> Void = { _ in }
     ) async throws -> Node {
-        let node = try await LaneNodeTests.node(name) {
+        let node = try await LaneNodeTests.node(name, delegate: delegate) {
             $0.profile.probeInterval = .zero
             $0.advertiseAddress = "127.0.0.1"
             $0.advertisePort = proxy.port
@@ -77,13 +80,12 @@ import Wire
 
     @Test func `a receiver that forgets its sender takes no message twice`() async throws {
         let receiver = Mutex<Node?>(nil)
-        let (first, second, _) = try await Self.pair { settings in
-            // The lane ends in the turn in which the first message came, before it is confirmed.
-            settings.news = { news in
-                guard case .received = news else { return }
-                receiver.withLock { $0.take() }?.post { $0.lanes.memberRemoved("first") }
-            }
-        }
+        // The lane ends in the turn in which the first message came, before it is confirmed.
+        let delegate = TestDelegate(events: { event in
+            guard case .received = event else { return }
+            receiver.withLock { $0.take() }?.post { $0.lanes.memberRemoved("first") }
+        })
+        let (first, second, _) = try await Self.pair(receiver: delegate)
         receiver.withLock { $0 = second }
         let messages = second.messages
         for number in 0..<2 {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TestNodes
 import TestSupport
 import Testing
 
@@ -11,9 +12,10 @@ import Testing
 
     static func node(
         _ name: String,
+        delegate: TestDelegate? = nil,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) async throws -> Node {
-        try await Cluster.node(name) {
+        try await Cluster.node(name, delegate: delegate) {
             $0.lanes = true
             change(&$0)
         }
@@ -21,10 +23,11 @@ import Testing
 
     /// Two nodes that know each other, and each other's metadata.
     static func pair(
+        delegate: TestDelegate? = nil,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) async throws -> (Node, Node) {
-        let first = try await node("first", change)
-        let second = try await node("second", change)
+        let first = try await node("first", delegate: delegate, change)
+        let second = try await node("second", delegate: delegate, change)
         _ = await second.join([first.boundAddress])
         for (node, other) in [(first, "second"), (second, "first")] {
             try await node.waits { $0.member(named: other)?.state == .alive }

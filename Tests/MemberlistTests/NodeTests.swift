@@ -29,7 +29,7 @@ import Testing
                 let attempt = JoinAttempt { _ in
                     continuation.resume(returning: loop.published.snapshot.members.map(\.name))
                 }
-                loop.join([address], attempt)
+                loop.joins.join([address], attempt)
             }
         }
         #expect(seen == ["first", "second"])

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TestNodes
 import TestSupport
 import Testing
 
@@ -57,10 +58,8 @@ import Testing
             $0.join = ["127.0.0.1:\(port)", "127.0.0.1:\(silent.port)"]
             $0.profile.tcpTimeout = .milliseconds(100)
         }
-        let restarted = try await Cluster.node("node") {
-            settings(&$0)
-            $0.formerMembers = [("other", "127.0.0.1:1")]
-        }
+        let past = TestDelegate(formerMembers: [("other", "127.0.0.1:1")])
+        let restarted = try await Cluster.node("node", delegate: past, settings)
         // The second dial begins after the first attempt has ended.
         try await restarted.waits(for: "dropped-stream-timed-out") { $0 >= 2 }
         #expect(!restarted.readiness.isReady)
@@ -76,10 +75,10 @@ import Testing
         async throws
     {
         let ports = [TestPort.next(), TestPort.next()]
-        let node = try await Cluster.node("node") {
+        let past = TestDelegate(formerMembers: [("other", "127.0.0.1:\(ports[1])")])
+        let node = try await Cluster.node("node", delegate: past) {
             $0.bindPort = ports[0]
             $0.join = ports.map { "127.0.0.1:\($0)" }
-            $0.formerMembers = [("other", "127.0.0.1:\(ports[1])")]
         }
         try await wait(for: node)
         #expect(node.readiness.isFirst)

@@ -37,12 +37,10 @@ import Testing
     {
         let first = try await Cluster.node("first")
         let stranger = try await Cluster.node("stranger")
-        let second = try await Cluster.node("second") {
-            $0.formerMembers = [
-                ("gone", stranger.boundAddress), ("first", first.boundAddress),
-                ("unreadable", "?"),
-            ]
-        }
+        let past = TestDelegate(formerMembers: [
+            ("gone", stranger.boundAddress), ("first", first.boundAddress), ("unreadable", "?"),
+        ])
+        let second = try await Cluster.node("second", delegate: past)
         try await second.waits { $0.member(named: "first")?.state == .alive }
         try await first.waits { $0.member(named: "second")?.state == .alive }
         try await second.waits(for: "dropped-stream-closed-before-reply") { $0 >= 1 }

@@ -2,6 +2,7 @@
 
 import Serf
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 import Wire
@@ -21,14 +22,9 @@ import Wire
     }
 
     private func member(_ name: String, _ news: News) async throws -> Node {
-        try await Cluster.node(name) { settings in
-            settings.announcesLeaveToSerf = true
-            settings.speaksSerf = true
-            settings.delegateVersions = .serf
-            // The events come from a node without Serf's state, which cannot tell what is old.
-            settings.nextSerfEventTime = 1
-            settings.news = news.hear
-        }
+        // The events come from a node without Serf's state, which cannot tell what is old.
+        let delegate = TestDelegate(nextSerfEventTime: 1, events: news.hear)
+        return try await Cluster.node(name, delegate: delegate) { $0.speaksSerf = true }
     }
 
     /// A node that only listens hears what the member passes on.
@@ -95,12 +91,8 @@ import Wire
     @Test func `the members say which of two nodes has its name by right`() async throws {
         let votes = Votes()
         func node(_ name: String) async throws -> Node {
-            try await Cluster.node(name) { settings in
-                settings.announcesLeaveToSerf = true
-                settings.speaksSerf = true
-                settings.delegateVersions = .serf
-                settings.news = votes.hear
-            }
+            let delegate = TestDelegate(events: votes.hear)
+            return try await Cluster.node(name, delegate: delegate) { $0.speaksSerf = true }
         }
         let (owner, other) = (try await node("db"), try await node("web"))
         #expect(await other.join([owner.boundAddress]).contacted == 1)
@@ -131,12 +123,8 @@ import Wire
         async throws
     {
         let changes = Changes()
-        let node = try await Cluster.node("first") { settings in
-            settings.announcesLeaveToSerf = true
-            settings.speaksSerf = true
-            settings.delegateVersions = .serf
-            settings.news = changes.hear
-        }
+        let delegate = TestDelegate(events: changes.hear)
+        let node = try await Cluster.node("first", delegate: delegate) { $0.speaksSerf = true }
         let plain = try await Cluster.node("plain") { settings in
             settings.delegateVersions = .serf
             // The profile's two copies of a broadcast could both go to the dead member.

@@ -25,6 +25,7 @@ import Testing
         "Memberlist": [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
             "Reactor", "Logging", "Metrics", "CoreMetrics", "DequeModule", "Glibc",
+            "FoundationEssentials",
         ],
         "TLS": ["COpenSSL", "Reactor", "Glibc"],
         "HTTPServer": ["HTTP1", "Reactor", "TLS", "Determinism", "Logging", "Glibc"],

@@ -23,8 +23,8 @@ import Testing
     @Test func `a key reaches the node`() throws {
         let configuration = try Settings.read(["--key", Self.key])
         let keys = [[UInt8](repeating: 1, count: 16)]
-        #expect(configuration.nodeSettings { _ in }.keys == keys)
-        #expect(try Settings.read().nodeSettings { _ in }.keys == [])
+        #expect(configuration.nodeSettings.keys == keys)
+        #expect(try Settings.read().nodeSettings.keys == [])
     }
 
     @Test func `a keyring's first key is the first`() throws {

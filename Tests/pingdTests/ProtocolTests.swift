@@ -11,11 +11,11 @@ import Testing
     private static let serf = Member.Versions(min: 2, max: 5, current: 4)
 
     @Test func `--serf stands for the delegate versions of Serf`() throws {
-        let settings = try Settings.read(["--serf"]).nodeSettings { _ in }
+        let settings = try Settings.read(["--serf"]).nodeSettings
         #expect(settings.delegateVersions == Self.serf)
         #expect(settings.announcesLeaveToSerf)
         #expect(settings.protocolVersion == 2)
-        let file = try Settings.read(file: "serf: true").nodeSettings { _ in }
+        let file = try Settings.read(file: "serf: true").nodeSettings
         #expect(file.delegateVersions == Self.serf)
     }
 
@@ -61,11 +61,11 @@ import Testing
         let settings = try Settings.read([
             "--protocol-version", "1", "--no-verify-incoming", "--no-verify-outgoing",
             "--no-compression", "--delegate-protocol-max", "9",
-        ]).nodeSettings { _ in }
+        ]).nodeSettings
         #expect(settings.protocolVersion == 1)
         #expect(!settings.verifyIncoming && !settings.verifyOutgoing && !settings.compression)
         #expect(settings.delegateVersions == Member.Versions(min: 0, max: 9, current: 0))
-        let standard = try Settings.read().nodeSettings { _ in }
+        let standard = try Settings.read().nodeSettings
         #expect(standard.verifyIncoming && standard.verifyOutgoing && standard.compression)
         #expect(standard.protocolVersion == 2)
     }

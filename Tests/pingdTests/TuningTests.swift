@@ -12,13 +12,13 @@ import Testing
         let settings = try Settings.read([
             "--profile", "wan", "--probe-interval", "2s", "--probe-timeout", "300ms",
             "--gossip-nodes", "5",
-        ]).nodeSettings { _ in }
+        ]).nodeSettings
         var expected = NodeSettings.Profile.wan
         expected.probeInterval = .seconds(2)
         expected.probeTimeout = .milliseconds(300)
         expected.gossipNodes = 5
         #expect(settings.profile == expected)
-        #expect(try Settings.read().nodeSettings { _ in }.profile == .lan)
+        #expect(try Settings.read().nodeSettings.profile == .lan)
     }
 
     @Test func `everything that can be tuned reaches the node`() throws {
@@ -35,7 +35,7 @@ import Testing
                 "--cidrs-allowed", "10.0.0.0/8", "--cidrs-allowed", "fd00::/8,127.0.0.0/8",
                 "--skip-inbound-label-check",
             ]
-        ).nodeSettings { _ in }
+        ).nodeSettings
         let profile = settings.profile
         #expect(profile.indirectChecks == 0 && profile.awarenessMaxMultiplier == 9)
         #expect(profile.suspicionMult == 7 && profile.suspicionMaxTimeoutMult == 2)

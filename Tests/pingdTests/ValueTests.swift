@@ -31,7 +31,7 @@ import Testing
         address: String,
         port: UInt16?
     ) throws {
-        let settings = try Settings.read(["--advertise", text]).nodeSettings { _ in }
+        let settings = try Settings.read(["--advertise", text]).nodeSettings
         #expect(settings.advertiseAddress == address)
         #expect(settings.advertisePort == port)
     }
@@ -110,7 +110,7 @@ import Testing
         let address = Array("1@127.0.0.1:8946".utf8)
         let expected = [0xFF, 0x82] + pingd + [0xA0 | UInt8(address.count)] + address + zone
         #expect(try announced("--meta", "zone=1a", "--bind", "127.0.0.1:1") == expected)
-        #expect(try Settings.read(["--serf"]).nodeSettings { _ in }.lanes)
+        #expect(try Settings.read(["--serf"]).nodeSettings.lanes)
     }
 
     /// JSON takes four bytes more for each tag.
@@ -164,7 +164,7 @@ import Testing
             "--http", "127.0.0.1:3", "--http-host", "h", "--http-threads", "4", "--ping", "5s",
             "--no-pong", "--profile", "wan", "--meta", "a=b", "--label", "l",
         ])
-        let node = configuration.nodeSettings { _ in }
+        let node = configuration.nodeSettings
         #expect(node.name == "n")
         #expect(node.bindAddress == "::1")
         #expect(node.bindPort == 1)
@@ -175,8 +175,8 @@ import Testing
         #expect(node.metadata == Array(#"{"a":"b","pingd":{"v":1}}"#.utf8))
         #expect(node.lanes)
         #expect(node.label == Array("l".utf8))
-        #expect(node.pingPong?.interval == .seconds(5))
-        #expect(node.pingPong?.answers == false)
+        #expect(configuration.pingPong.interval == .seconds(5))
+        #expect(configuration.pingPong.answers == false)
         let gateway = configuration.gatewaySettings
         #expect(gateway.listen == .tcp(host: "127.0.0.1", port: 3))
         #expect(gateway.hosts == ["h"])
@@ -186,7 +186,7 @@ import Testing
 
     @Test func `a node that joins once is not told to join in the background`() throws {
         let configuration = try Settings.read(["--join", "a", "--join-once"])
-        #expect(configuration.nodeSettings { _ in }.join == [])
+        #expect(configuration.nodeSettings.join == [])
     }
 
     @Test func `pages that only the start needed are given back`() throws {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import HTTPServer
 package import Memberlist
 package import Messaging
 import Reactor
@@ -17,11 +18,12 @@ package final class CallBroker: Sendable {
         /// The callers that wait for a reply, by the numbers of their calls.
         var callers: [UInt64: AsyncStream<CallQueue.Ending>.Continuation] = [:]
         var outcomes: [String: UInt64] = [:]
-        var whenOffered: (@Sendable () -> Void)?
     }
 
     private let state: Mutex<State>
     private let alarm = Alarm()
+    /// Woken when a call can be leased.
+    let topic = Topic()
     /// The most bytes that the body of a call or a reply may have.
     let bodyLimit: Int
     /// The first word of the names of all counts.
@@ -37,14 +39,9 @@ package final class CallBroker: Sendable {
         self.counted = counted
     }
 
-    /// Has `hook` run when a call can be leased; it must not block.
-    func whenOffered(_ hook: @escaping @Sendable () -> Void) {
-        state.withLock { $0.whenOffered = hook }
-    }
-
     // MARK: Callers
 
-    /// Waits until an application has answered a call; the handler for `NodeSettings.serveOthers`.
+    /// Waits until an application has answered a call.
     package func answer(_ request: CallRequest) async throws(CallError) -> [UInt8] {
         // A later version's node would take the application's reply for this node's.
         guard !PeerMethod.isReserved(request.method) else { throw .unknownMethod }
@@ -86,7 +83,7 @@ package final class CallBroker: Sendable {
     ) throws(CallError) -> UInt64 {
         let now = MonotonicClock.now
         do throws(CallQueue.Refusal) {
-            let (number, hook) = try state.withLock { state throws(CallQueue.Refusal) in
+            let number = try state.withLock { state throws(CallQueue.Refusal) in
                 let number = try state.queue.offer(
                     method,
                     of: member,
@@ -96,9 +93,9 @@ package final class CallBroker: Sendable {
                     now: now
                 )
                 state.callers[number] = caller
-                return (number, state.whenOffered)
+                return number
             }
-            hook?()
+            topic.wake()
             setAlarm()
             return number
         } catch {
@@ -148,8 +145,7 @@ package final class CallBroker: Sendable {
 
     /// Offers a leased call again, because the client left before it got the call.
     func takeBack(_ id: String) {
-        let hook = state.withLock { $0.queue.takeBack(id) ? $0.whenOffered : nil }
-        hook?()
+        if state.withLock({ $0.queue.takeBack(id) }) { topic.wake() }
     }
 
     /// Answers a leased call.
@@ -202,7 +198,7 @@ package final class CallBroker: Sendable {
 
     private func advance() {
         let now = MonotonicClock.now
-        let hook = state.withLock { state in
+        let isOffered = state.withLock { state in
             let (endings, isOffered) = state.queue.advance(to: now)
             for ending in endings {
                 state.outcomes[ending.status.reason, default: 0] += 1
@@ -210,9 +206,9 @@ package final class CallBroker: Sendable {
                 // The node itself ends a call whose time is over, and cancels the caller's task.
                 if ending.status != .deadline { caller?.yield(ending) }
             }
-            return isOffered ? state.whenOffered : nil
+            return isOffered
         }
-        hook?()
+        if isOffered { topic.wake() }
     }
 
     /// Has `advance` called when the next lease or call expires.

@@ -3,7 +3,6 @@
 import HTTP1
 import HTTPServer
 import Memberlist
-import Messaging
 
 /// `POST /rpc/{member}/{method}`: calls a method of a member.
 ///
@@ -37,14 +36,25 @@ struct CallRoute: Sendable {
         {
             throw refusal
         }
-        guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let order = CallOrder(member, method, body: request.body, timeout: timeout)
         return .task(.node(after: timeout, cancelsWork: true)) { () async throws(Problem) in
-            let outcome = await order.reply(atMost: broker.bodyLimit, by: access.call)
-            if case .ended(.unknownMember) = outcome {
-                throw access.roster.problem(withMissing: member)
-            }
-            return Self.response(to: outcome, method, member)
+            Response(
+                fields: ["Content-Type": "application/octet-stream", "Cache-Control": "no-store"],
+                body: try await reply(to: order)
+            )
+        }
+    }
+
+    private func reply(to order: CallOrder) async throws(Problem) -> [UInt8] {
+        do throws(CallError) {
+            return try await order.reply(atMost: broker.bodyLimit, by: access.node.call)
+        } catch .unknownMember {
+            // The node's table lacks the member; the roster knows whether it ever was one.
+            _ = try access.roster.member(named: order.member)
+            throw .membersNotAlive([order.member])
+        } catch {
+            throw .call(error, order.member, method: order.method)
         }
     }
 
@@ -65,31 +75,10 @@ struct CallRoute: Sendable {
             )
         }
         choice.count = 1
-        let chosen = try choice.members(in: access.roster.complete(), roundTrip: access.roundTrip)
+        let chosen = try choice.members(
+            in: access.roster.complete(),
+            roundTrip: access.node.latestProbes.roundTrip
+        )
         return chosen.first ?? name
-    }
-
-    private static func response(
-        to outcome: CallOrder.Outcome,
-        _ method: String,
-        _ member: String
-    ) -> Response {
-        switch outcome {
-        case .ended(let failure): return Problem.call(failure, member).response
-        case .cancelled: return Problem.nodeStopped.response
-        case .replyTooLarge:
-            let words = "The call was carried out, but its reply is too large for this node."
-            return Problem.callFailed(words).response
-        case .replied(let status, let body):
-            guard status == .ok else {
-                return Problem.call(status, body, member, method: method).response
-            }
-            return Response(
-                fields: [
-                    "Content-Type": "application/octet-stream", "Cache-Control": "no-store",
-                ],
-                body: body
-            )
-        }
     }
 }

@@ -21,7 +21,6 @@ struct WorkerRoute: Sendable {
         var name: String { self == .calls ? "call" : "query" }
         /// The parameter that names what the application answers.
         var parameter: String { self == .calls ? "methods" : "names" }
-        var topic: Topic { self == .calls ? .calls : .queries }
     }
 
     private static let leases = Duration.seconds(1) ... .seconds(300)
@@ -55,7 +54,7 @@ struct WorkerRoute: Sendable {
         guard broker.expect(names, for: wait ?? .zero) else { throw .tooManyMethods }
         if let response = take(names, for: lease) { return .now(response) }
         guard let wait, wait > .zero else { return .now(Response(.noContent)) }
-        return .parked(on: work.topic, deadline: wait) { last in
+        return .parked(on: broker.topic, deadline: wait) { last in
             take(names, for: lease) ?? (last ? Response(.noContent) : nil)
         }
     }

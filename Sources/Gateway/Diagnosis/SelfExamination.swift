@@ -40,7 +40,7 @@ struct SelfExamination: Sendable {
         let (counters, queues) = counts.now(with: report)
         let process = ProcessFigures.now
         var figures = NodeFigures(name: report.name)
-        let readiness = access.readiness()
+        let readiness = access.node.readiness
         figures.readiness = readiness
         figures.knowsMembers = roster.isComplete
         figures.uptime = report.uptime

@@ -3,7 +3,6 @@
 import Determinism
 import GatewayAPI
 import Memberlist
-import Messaging
 import Reactor
 
 /// Tells other members what this node sees, and asks them for the same.
@@ -23,18 +22,16 @@ struct ViewExchange: Sendable {
     let version: String
 
     /// Answers the method `pingd.view`, whose body is the caller's digest of the living members.
-    func answerCalls() {
-        access.answer(.view) { body, _ throws(CallError) in
-            let found: SelfExamination.Result
-            do throws(Problem) {
-                found = try await examination.examine()
-            } catch {
-                throw .failed(error.body.detail)
-            }
-            var view = view(of: found)
-            view.addMembers(found.roster, unless: String(decoding: body, as: UTF8.self))
-            return view.json
+    func answer(_ digest: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        let found: SelfExamination.Result
+        do throws(Problem) {
+            found = try await examination.examine()
+        } catch {
+            throw .failed(error.body.detail)
         }
+        var view = view(of: found)
+        view.addMembers(found.roster, unless: String(decoding: digest, as: UTF8.self))
+        return view.json
     }
 
     /// What this node sees.
@@ -55,14 +52,17 @@ struct ViewExchange: Sendable {
         within timeout: Duration
     ) async -> Answer {
         let (start, wall) = (MonotonicClock.now, WallClock.microseconds / 1_000)
-        let order = CallOrder(
-            member,
-            PeerMethod.view.name,
-            body: Array(digest.utf8),
-            timeout: timeout
-        )
-        let outcome = await order.reply(atMost: ClusterView.byteLimit, by: access.call)
-        guard case .replied(.ok, let json) = outcome else { return Self.answer(to: outcome) }
+        let json: [UInt8]
+        do {
+            json = try await access.call(
+                .view,
+                of: member,
+                body: Array(digest.utf8),
+                within: timeout
+            )
+        } catch {
+            return Self.answer(to: error)
+        }
         guard var view = try? ClusterView(json: json) else {
             return .silent("Its answer cannot be read.")
         }
@@ -81,17 +81,15 @@ struct ViewExchange: Sendable {
         )
     }
 
-    private static func answer(to outcome: CallOrder.Outcome) -> Answer {
-        switch outcome {
-        case .replied(.unknownMethod, _):
-            return .silent("It runs an older pingd, which does not support this.")
-        case .replied(.busy, _), .ended(.overloaded):
-            return .silent("It has too many calls at the moment.")
-        case .replied: return .silent("It failed to answer.")
-        case .replyTooLarge: return .silent("Its answer is too large.")
-        case .ended(.notCapable), .ended(.unknownMember), .ended(.memberNotAlive): return .notAsked
-        case .ended(.unreachable): return .silent("It could not be reached.")
-        case .ended, .cancelled: return .silent("It did not answer in time.")
+    private static func answer(to error: CallError) -> Answer {
+        switch error {
+        case .unknownMethod: .silent("It runs an older pingd, which does not support this.")
+        case .busy: .silent("It has too many calls at the moment.")
+        case .failed, .requestTooLarge: .silent("It failed to answer.")
+        case .tooLarge: .silent("Its answer is too large.")
+        case .notCapable, .unknownMember, .memberNotAlive: .notAsked
+        case .unreachable: .silent("It could not be reached.")
+        default: .silent("It did not answer in time.")
         }
     }
 }

@@ -46,9 +46,9 @@ struct DistancesRoute: Sendable {
     private var list: CoordinatesBody {
         get async throws(Problem) {
             let snapshot = try access.roster.complete()
-            guard access.serf != nil else {
+            guard access.node.speaksSerf else {
                 let members = snapshot.members.compactMap { member in
-                    access.roundTrip(member.name).map {
+                    access.node.latestProbes.roundTrip(to: member.name).map {
                         CoordinatesBody.Member(name: member.name, rttMs: $0 / .milliseconds(1))
                     }
                 }
@@ -81,7 +81,7 @@ struct DistancesRoute: Sendable {
     /// The coordinates that this member of a Serf cluster knows.
     private var coordinates: CoordinateTable {
         get async throws(Problem) {
-            let table = await access.askSerf { serf, _ throws(SerfRefusal) in
+            let table = await access.node.withSerf { serf, _ throws(SerfRefusal) in
                 (serf.coordinates, [])
             }
             guard case .success(let table)? = table else { throw .nodeStopped }
@@ -92,7 +92,7 @@ struct DistancesRoute: Sendable {
     // MARK: Between two members
 
     private func roundTrip(of pair: MemberPair) async throws(Problem) -> RoundTripBody {
-        guard access.serf == nil else {
+        guard !access.node.speaksSerf else {
             let (table, now) = (try await coordinates, WallClock.microseconds / 1_000)
             let names = [pair.from, pair.to]
             let distance = table.roundTrip(from: MemberName(pair.from), to: MemberName(pair.to))
@@ -102,7 +102,9 @@ struct DistancesRoute: Sendable {
             return RoundTripBody(pair, distance, isEstimated: true, at: now)
         }
         if let other = pair.other {
-            guard let time = access.roundTrip(other), let at = access.lastAnswer(other) else {
+            let probes = access.node.latestProbes
+            guard let time = probes.roundTrip(to: other), let at = probes.lastAnswer(of: other)
+            else {
                 throw .notMeasured(pair.from, pair.to)
             }
             return RoundTripBody(pair, time, isEstimated: false, at: at)
@@ -125,14 +127,10 @@ struct DistancesRoute: Sendable {
     /// Asks another pingd for its `GET /rtt`; `nil` if it does not know either, or is no pingd.
     private func measurement(of member: String, to other: String) async -> RoundTripBody? {
         let target = "/rtt?to=" + PercentEncoding.encode(other)
-        let order = CallOrder(
-            member,
-            PeerMethod.read.name,
-            body: Array(target.utf8),
-            timeout: Self.timeout
-        )
-        let outcome = await order.reply(atMost: Self.answerBytes, by: access.call)
-        guard case .replied(.ok, let bytes) = outcome, let answer = RemoteAnswer(bytes),
+        let body = Array(target.utf8)
+        guard
+            let reply = try? await access.call(.read, of: member, body: body, within: Self.timeout),
+            reply.count <= Self.answerBytes, let answer = RemoteAnswer(reply),
             answer.status == .ok
         else { return nil }
         return try? JSONDecoder().decode(RoundTripBody.self, from: Data(answer.body))

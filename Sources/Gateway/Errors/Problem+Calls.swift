@@ -8,9 +8,9 @@ import Messaging
 
 /// Calls of a member's method (`POST /rpc/{member}/{method}`).
 extension Problem {
-    /// A call that ended without a reply.
-    static func call(_ failure: CallFailure, _ member: String) -> Problem {
-        switch failure {
+    /// A call that has no reply.
+    static func call(_ error: CallError, _ member: String, method: String) -> Problem {
+        switch error {
         case .unknownMember: return .noSuchMember(member)
         case .memberNotAlive: return .membersNotAlive([member])
         case .notCapable:
@@ -20,54 +20,33 @@ extension Problem {
         case .unreachable:
             let detail = "\"\(member)\" could not be reached; nothing was done."
             return Problem(.badGateway, "unreachable", detail, retry: .possible)
-        case .deadline: return .callDeadline(member)
-        case .cancelled, .forgotten: return .callLost(member)
-        case .tooLarge(_, let limit): return .callTooLarge(limit: limit)
-        case .overloaded: return .callBusy(member)
-        case .stopped: return .stoppedDuringCall
-        }
-    }
-
-    /// A reply with another status than `ok`, whose body is `words`.
-    static func call(
-        _ status: LaneStatus,
-        _ words: [UInt8],
-        _ member: String,
-        method: String
-    ) -> Problem {
-        switch status {
-        case .busy: return .callBusy(member)
+        case .busy:
+            let detail = "\"\(member)\" has too many calls; nothing was done."
+            return Problem(.tooManyRequests, "busy", detail, retry: .afterOneSecond)
         case .unknownMethod:
             let detail =
                 "No program on \"\(member)\" serves the method \"\(method)\"; nothing was done."
             return Problem(.notFound, "unknown-method", detail)
-        case .deadline: return .callDeadline(member)
-        case .cancelled: return .callLost(member)
-        case .tooLarge:
+        case .invalidMethod(_, let limit): return .callTooLarge(limit: limit)
+        case .requestTooLarge:
             let detail = "The body is larger than the member accepts."
             return Problem(.contentTooLarge, "payload-too-large", detail)
-        default:
-            let shown = String(decoding: words.prefix(4_096), as: UTF8.self)
+        case .timedOut:
+            let detail = "\"\(member)\" did not answer in time; the call may have been carried out."
+            return Problem(.gatewayTimeout, "deadline", detail)
+        case .lost, .notWanted:
+            let detail = "\"\(member)\" has lost the call, which may have been carried out."
+            return Problem(.badGateway, "call-lost", detail)
+        case .failed(""):
+            return .callFailed("The application at \"\(member)\" failed without a reason.")
+        case .failed(let message): return .callFailed(message)
+        case .tooLarge:
             return .callFailed(
-                words.isEmpty ? "The application at \"\(member)\" failed without a reason." : shown
+                "The call was carried out, but its reply is too large for this node."
             )
+        case .cancelled: return .nodeStopped
+        case .stopped: return .stoppedDuringCall
         }
-    }
-
-    private static func callDeadline(_ member: String) -> Problem {
-        let detail = "\"\(member)\" did not answer in time; the call may have been carried out."
-        return Problem(.gatewayTimeout, "deadline", detail)
-    }
-
-    private static func callLost(_ member: String) -> Problem {
-        let detail =
-            "\"\(member)\" has lost the call, which may have been carried out."
-        return Problem(.badGateway, "call-lost", detail)
-    }
-
-    private static func callBusy(_ member: String) -> Problem {
-        let detail = "\"\(member)\" has too many calls; nothing was done."
-        return Problem(.tooManyRequests, "busy", detail, retry: .afterOneSecond)
     }
 
     /// This node has ended while the member had the call, or before.

@@ -103,7 +103,7 @@ final class EventOutbox: Sendable {
         _ change: (inout State) -> Value
     ) -> Value {
         let (value, due) = state.withLock { state in
-            if access.hasLanes { state.queue.follow(roster) }
+            if access.node.hasLanes { state.queue.follow(roster) }
             if let former = state.unfinished.take() {
                 state.queue.append(.restarted(after: former))
             }
@@ -116,19 +116,21 @@ final class EventOutbox: Sendable {
     private func sendAll(to name: String) async {
         var pause = Self.shortestPause
         while let batch = state.withLock({ $0.queue.nextBatch(for: name) }) {
-            let call = CallOrder(
-                name,
-                PeerMethod.event.name,
-                body: batch.bytes,
-                timeout: Self.callTimeout
-            )
-            switch await call.reply(atMost: 1_024, by: access.call) {
-            // Version 0.1.0 knows no events.
-            case .replied(.ok, _), .replied(.unknownMethod, _):
+            do throws(CallError) {
+                do throws(CallError) {
+                    _ = try await access.call(
+                        .event,
+                        of: name,
+                        body: batch.bytes,
+                        within: Self.callTimeout
+                    )
+                } catch .unknownMethod {
+                    // Version 0.1.0 knows no events.
+                }
                 state.withLock { $0.queue.confirm(batch.entries.last?.number ?? 0, of: name) }
                 pause = Self.shortestPause
-            case .ended(.stopped): return
-            default:
+            } catch {
+                guard error != .stopped else { return }
                 try? await Task.sleep(for: pause)
                 pause = min(pause * 2, Self.longestPause)
             }

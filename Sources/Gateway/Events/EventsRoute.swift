@@ -30,7 +30,7 @@ struct EventsRoute: Sendable {
         let (feed, types) = (feed, query.types)
         return .stream(
             head,
-            ResponseStream(on: .events, from: place) { place, content, occasion in
+            ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in
                 guard case .room(let bytes) = occasion else {
                     content += EventFrame.heartbeat(at: place)
                     return .wait

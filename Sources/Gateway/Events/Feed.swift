@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import HTTPServer
 import JSONText
 package import Journal
 package import Logging
-package import Memberlist
-package import Messaging
+import Memberlist
+import Messaging
 import Reactor
 import Serf
 import Synchronization
@@ -25,7 +26,7 @@ package final class Feed: Sendable {
         var repeated: UInt64 = 0
         /// Where the gateway of this node listens; `nil` until it does.
         var address: String?
-        var hook: (@Sendable (_ message: InboxMessage?) -> Void)?
+        var hook: (@Sendable (InboxMessage) -> Void)?
 
         init(_ limits: FeedLimits, inbox: Inbox, log: UInt64) {
             self.inbox = inbox
@@ -39,6 +40,9 @@ package final class Feed: Sendable {
     }
 
     let limits: FeedLimits
+    /// Woken for each event, and `inboxTopic` for each message.
+    let eventTopic = Topic()
+    let inboxTopic = Topic()
     let userEvents: EventReceiver
     private let state: Mutex<State>
     private let journal: JournalStore?
@@ -93,12 +97,12 @@ package final class Feed: Sendable {
         inboxStore.whenStored { [weak self] in self?.show($0) }
     }
 
-    /// Runs `hook` after each event, with its message if it has one.
+    /// Notes where the API listens, and runs `hook` for each new message.
     ///
-    /// The hook runs on the thread that brings the event, and must not block.
+    /// The hook runs on the thread that brings the message, and must not block.
     func listen(
         at address: String,
-        _ hook: @escaping @Sendable (_ message: InboxMessage?) -> Void
+        _ hook: @escaping @Sendable (InboxMessage) -> Void
     ) {
         state.withLock {
             $0.address = address
@@ -109,16 +113,15 @@ package final class Feed: Sendable {
     // MARK: The node's thread
 
     /// Adds an event or a message of the node.
-    package func hear(_ news: NodeEvent) {
+    func hear(_ news: NodeEvent) {
         let now = WallClock.microseconds / 1_000
         switch news {
         case .changed(let event, let isSelf):
             guard let type = EventType(event) else { return }
-            let hook = state.withLock { state in
+            state.withLock { state in
                 state.append(type, Self.data(of: event, isSelf, at: now, address: state.address))
-                return state.hook
             }
-            hook?(nil)
+            eventTopic.wake()
         case .serf(let output): hear(serf: output)
         case .abandoned, .observed: break
         case .received(let received, let isGossip, let acknowledgement):
@@ -145,11 +148,8 @@ package final class Feed: Sendable {
     func append(_ type: EventType, _ body: some APIBody) {
         var json = JSONWriter(capacity: 256)
         json.write(body)
-        let hook = state.withLock { state in
-            state.append(type, json.bytes)
-            return state.hook
-        }
-        hook?(nil)
+        state.withLock { $0.append(type, json.bytes) }
+        eventTopic.wake()
     }
 
     /// Adds the messages of a member's outbox, on the node's thread.
@@ -235,7 +235,9 @@ package final class Feed: Sendable {
             state.append(type, json.bytes)
             return state.hook
         }
+        inboxTopic.wake()
         hook?(message)
+        eventTopic.wake()
     }
 
     private static func data(
@@ -270,11 +272,11 @@ package final class Feed: Sendable {
         return InboxHistory(journal: journal)
     }
 
-    /// The last position of a peer's lane that is stored; for `NodeSettings.acceptedBefore`.
-    package func accepted(of peer: String) -> LanePosition? { inboxStore?.accepted(of: peer) }
+    /// The last position of a peer's lane that is stored.
+    func accepted(of peer: String) -> LanePosition? { inboxStore?.accepted(of: peer) }
 
     /// Whether this feed, not the node, acknowledges messages.
-    package var acknowledgesMessages: Bool { inboxStore != nil }
+    var acknowledgesMessages: Bool { inboxStore != nil }
 
     /// Why messages cannot be stored at the moment; `nil` without trouble or without a journal.
     var trouble: JournalError? { inboxStore?.trouble }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPServer
+import Memberlist
 import Serf
 import Synchronization
 
@@ -37,7 +38,9 @@ final class SerfEventSender: Sendable {
         guard !hasEnded.load(ordering: .sequentiallyConsistent) else {
             throw .server(.shuttingDown)
         }
-        let result = await access.askSerf { serf, _ throws(SerfRefusal) -> (UInt64, [SerfOutput]) in
+        let result = await access.node.withSerf {
+            serf,
+            _ throws(SerfRefusal) -> (UInt64, [SerfOutput]) in
             let (time, name) = (serf.eventClock.time, event.name)
             return (
                 time, try serf.send(event: name, payload: event.payload, coalesces: event.coalesces)
@@ -58,7 +61,7 @@ final class SerfEventSender: Sendable {
     var isSending: Bool {
         get async {
             guard hasSent.load(ordering: .sequentiallyConsistent) else { return false }
-            return await access.askSerf { serf, _ in (serf.queuedBroadcasts > 0, []) }
+            return await access.node.withSerf { serf, _ in (serf.queuedBroadcasts > 0, []) }
                 == .success(true)
         }
     }

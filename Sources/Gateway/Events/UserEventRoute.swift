@@ -27,28 +27,28 @@ struct UserEventRoute: Sendable {
         guard let coalesces = Bool(try request.query.single("coalesce") ?? "false") else {
             throw .invalidRequest(field: "coalesce", reason: "coalesce must be true or false.")
         }
-        guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let event = UserEvent(
             time: 0,
             name: MemberName(name),
             payload: request.body,
             coalesces: coalesces
         )
-        if access.serf == nil, event.payload.count > feed.limits.eventPayloadBytes {
+        if !access.node.speaksSerf, event.payload.count > feed.limits.eventPayloadBytes {
             throw .payloadTooLarge(limit: feed.limits.eventPayloadBytes)
         }
         let deadline = Deadline.node(
-            after: access.serf == nil ? .zero : SerfEventSender.longestWait
+            after: !access.node.speaksSerf ? .zero : SerfEventSender.longestWait
         )
         return try keys.once(request, within: deadline.time) { () throws(Problem) in
-            if access.serf == nil, outbox.isPrepared { return .now(try sendOverLanes(event)) }
+            if !access.node.speaksSerf, outbox.isPrepared { return .now(try sendOverLanes(event)) }
             return .task(deadline) { () async throws(Problem) in try await prepareAndSend(event) }
         }
     }
 
     private func prepareAndSend(_ event: UserEvent) async throws(Problem) -> Response {
         let others = try access.roster.complete().otherLiveMembers.count
-        guard access.serf == nil else {
+        guard !access.node.speaksSerf else {
             return Self.response(to: event, members: others, time: try await gossip.send(event))
         }
         await outbox.prepare()

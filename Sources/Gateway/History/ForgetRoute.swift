@@ -4,7 +4,6 @@ import GatewayAPI
 import HTTP1
 import HTTPServer
 import Memberlist
-import Messaging
 import Serf
 import Wire
 
@@ -14,8 +13,6 @@ import Wire
 /// cluster all members do (`serf force-leave -prune`); elsewhere, other programs with memberlist
 /// forget the dead by themselves.
 struct ForgetRoute: Sendable {
-    private static let replyBytes = 4_096
-
     let access: NodeAccess
     let history: MemberHistory
 
@@ -23,17 +20,15 @@ struct ForgetRoute: Sendable {
         router.on(.post, "/members/{name}/forget", for: .operate, handle: forget)
     }
 
-    /// Has the node answer the calls of other members with a `MemberHistory.Removal`.
-    func answerCalls() {
-        access.answer(.forget) { name, _ in
-            Array(remove(String(decoding: name, as: UTF8.self)).rawValue.utf8)
-        }
+    /// Answers the call of another member with a `MemberHistory.Removal`.
+    func answer(_ name: [UInt8], _: CallRequest) -> [UInt8] {
+        Array(remove(String(decoding: name, as: UTF8.self)).rawValue.utf8)
     }
 
     /// Removes the member here.
     private func remove(_ name: String) -> MemberHistory.Removal {
         let removal = history.remove(name, from: access.roster.soFar.snapshot)
-        if removal == .removed { access.abandon(name) }
+        if removal == .removed { access.node.abandon(name) }
         return removal
     }
 
@@ -52,19 +47,19 @@ struct ForgetRoute: Sendable {
         }
     }
 
-    /// Has everybody in a Serf cluster forget the member; returns false if Serf does not know it
+    /// Has all members of a Serf cluster forget the member; returns false if Serf does not know it
     /// either.
     ///
     /// A member that died before this node joined is known to the others only.
     private func prune(_ name: String) async -> Bool {
-        let isKnown = await access.askSerf { serf, now throws(SerfRefusal) in
+        let isKnown = await access.node.withSerf { serf, now throws(SerfRefusal) in
             guard serf.remembers(MemberName(name)) else { return (false, []) }
             return (true, serf.forceLeave(MemberName(name), prune: true, at: now))
         }
         return isKnown == .success(true)
     }
 
-    /// Says who has removed the member; without anybody, what else they said.
+    /// Lists the nodes that have removed the member; if none has, says why.
     private func response(_ name: String, _ answers: [String: Answer]) -> Response {
         func members(_ answer: Answer) -> [String] {
             answers.filter { $0.value == answer }.keys.sorted()
@@ -94,24 +89,20 @@ struct ForgetRoute: Sendable {
         to name: String,
         within timeout: Duration
     ) async -> [String: Answer] {
-        await access.callEach(
-            of: snapshot.otherLiveMembers,
-            PeerMethod.forget.name,
-            body: Array(name.utf8),
-            replyLimit: Self.replyBytes,
-            within: timeout
-        ).mapValues(Self.answer)
+        let (others, body) = (snapshot.otherLiveMembers, Array(name.utf8))
+        return await access.callEach(.forget, of: others, body: body, within: timeout)
+            .mapValues(Self.answer)
     }
 
-    private static func answer(to outcome: CallOrder.Outcome) -> Answer {
-        switch outcome {
-        case .replied(.ok, let words):
-            let removal = MemberHistory.Removal(rawValue: String(decoding: words, as: UTF8.self))
+    private static func answer(to result: CallResult) -> Answer {
+        switch result {
+        case .success(let reply):
+            let removal = MemberHistory.Removal(rawValue: String(decoding: reply, as: UTF8.self))
             return removal.map { .done($0) } ?? .silent
-        case .replied(.unknownMethod, _), .ended(.notCapable), .ended(.unknownMember),
-            .ended(.memberNotAlive):
+        case .failure(.unknownMethod), .failure(.notCapable), .failure(.unknownMember),
+            .failure(.memberNotAlive):
             return .notConcerned
-        case .replied, .ended, .replyTooLarge, .cancelled: return .silent
+        case .failure: return .silent
         }
     }
 }

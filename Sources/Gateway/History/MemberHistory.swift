@@ -26,11 +26,12 @@ package final class MemberHistory: Sendable {
         var log: HistoryLog
         /// Changes of the former members, and claims of names, which no snapshot has.
         var changes: UInt64 = 0
-        /// When a member last answered directly, in milliseconds since 1970.
-        var lastAnswer: @Sendable (String) -> Int64? = { _ in nil }
         var whenChanged: @Sendable () -> Void = {}
-        /// Asks the node's membership in a Serf cluster, if it has one.
-        var serf: NodeAccess.SerfRequest?
+        /// Knows when members last answered, and may be a member of a Serf cluster.
+        var node: (any ClusterNode)?
+
+        /// When a member last answered directly, in milliseconds since 1970.
+        func lastAnswer(_ name: String) -> Int64? { node?.latestProbes.lastAnswer(of: name) }
     }
 
     /// The names of the other members that were alive when the node last ran.
@@ -81,17 +82,11 @@ package final class MemberHistory: Sendable {
 
     /// Runs `whenChanged` after a change that the node does not publish; it must not block.
     ///
-    /// - `lastAnswer`: when a member last answered the node directly, in milliseconds since 1970.
-    /// - `serf`: the node's membership in a Serf cluster, which forgets after the same times.
-    func connect(
-        lastAnswer: @escaping @Sendable (String) -> Int64?,
-        serf: NodeAccess.SerfRequest? = nil,
-        whenChanged: @escaping @Sendable () -> Void
-    ) {
+    /// The history asks `node` for the members' last answers, and has it forget the members of a Serf
+    /// cluster after the same times.
+    func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
         let retention = state.withLock { state in
-            state.lastAnswer = lastAnswer
-            state.whenChanged = whenChanged
-            state.serf = serf
+            (state.node, state.whenChanged) = (node, whenChanged)
             return state.former.retention
         }
         keep(retention)
@@ -296,16 +291,16 @@ package final class MemberHistory: Sendable {
 
     /// Applies other times of keeping.
     func keep(_ retention: Retention) {
-        let serf = state.withLock { state in
+        let node = state.withLock { state in
             state.former.retention = retention
-            return state.serf
+            return state.node
         }
-        if let serf {
+        if let node, node.speaksSerf {
             Task {
-                _ = await serf { serf, _ in
+                _ = await node.withSerf { serf, _ in
                     serf.settings.failedTimeout = retention.dead
                     serf.settings.leftTimeout = retention.left
-                    return []
+                    return ((), [])
                 }
             }
         }

@@ -72,7 +72,7 @@ struct MessagesRoute: Sendable {
         let first = read(query, after: query.after)
         guard first.isEmpty, query.wait > .zero else { return .now(Self.response(first)) }
         let position = ReadPosition(after: first.next - 1)
-        return .parked(on: .messages, deadline: query.wait) { last in
+        return .parked(on: feed.inboxTopic, deadline: query.wait) { last in
             let page = position.advance { read(query, after: $0) }
             return last || !page.isEmpty ? Self.response(page) : nil
         }

@@ -14,7 +14,6 @@ struct ClusterKeyrings: Sendable {
     private static let savingTimeout = Duration.seconds(3)
 
     let access: NodeAccess
-    let serf: SerfLink
     /// Changes this node's own ring.
     let editor: KeyringEditor
 
@@ -47,7 +46,7 @@ struct ClusterKeyrings: Sendable {
         within timeout: Duration
     ) async throws(Problem) -> KeyAnswers {
         var answers: KeyAnswers
-        if access.serf == nil {
+        if !access.node.speaksSerf {
             // Only members that have told their rings get a change. An older pingd would hand the
             // call, and with it a new key, to the application beside it.
             let members = snapshot.otherLiveMembers.filter { name in
@@ -58,7 +57,7 @@ struct ClusterKeyrings: Sendable {
         } else {
             answers = try await query(change, knowing: rings, within: timeout)
         }
-        // If this node stops meanwhile, the answers end without a word about the others.
+        // If this node stops meanwhile, the answers end without those of the other members.
         for member in snapshot.members where member.isPresent {
             if answers.members[member.name] == nil { answers.members[member.name] = .silent }
         }
@@ -76,8 +75,8 @@ struct ClusterKeyrings: Sendable {
         var question = Question(operation, key: try Self.key(of: change, knowing: rings))
         question.timeout = timeout
         var answers = KeyAnswers()
-        let replies: AsyncStream<SerfLink.Reply>
-        switch await serf.ask(question, by: access) {
+        let replies: AsyncStream<SerfReply>
+        switch await access.node.ask(question) {
         case nil: return answers
         case .failure?: throw .tooManyKeyChanges
         case .success(let stream)?: replies = stream
@@ -87,7 +86,6 @@ struct ClusterKeyrings: Sendable {
             case .answered(let member, let payload):
                 answers.add(payload, of: member, isList: operation == .list)
             case .ended(let silent): for name in silent { answers.members[name] = .silent }
-            case .acknowledged: break
             }
         }
         return answers
@@ -101,7 +99,7 @@ struct ClusterKeyrings: Sendable {
         in snapshot: MemberSnapshot,
         within timeout: Duration
     ) async -> [String: Bool] {
-        guard access.serf != nil else { return [:] }
+        guard access.node.speaksSerf else { return [:] }
         let nodes = snapshot.otherLiveMembers.filter { name in
             rings.members[name]?.ring != nil && snapshot.member(named: name)?.hasLanes == true
         }
@@ -131,13 +129,8 @@ struct ClusterKeyrings: Sendable {
         of members: [String],
         within timeout: Duration
     ) async -> [String: KeyAnswer] {
-        var answers = await access.callEach(
-            of: members,
-            PeerMethod.keys.name,
-            body: change.call,
-            replyLimit: KeyAnswer.callBytes,
-            within: timeout
-        ).mapValues { KeyAnswer($0) }
+        var answers = await access.callEach(.keys, of: members, body: change.call, within: timeout)
+            .mapValues { KeyAnswer($0) }
         // This node comes last: the others understand the former key until then.
         do throws(Problem) {
             let ring = try await editor.performAsMember(change)

@@ -12,7 +12,6 @@ import Serf
 /// Every member may do so, since each has the keys: `--http-allow` is for clients of the API. A
 /// node that refused would be cut off by the next change.
 final class ClusterKeys: Sendable {
-
     private let access: NodeAccess
     let editor: KeyringEditor
 
@@ -22,31 +21,25 @@ final class ClusterKeys: Sendable {
         editor = KeyringEditor(access: access, save: save)
     }
 
-    /// Carries out what a query of Serf wants, and answers it; for `SerfLink.serve`.
-    func handle(_ request: SerfLink.Request) {
-        guard case .keys(let operation, let key, let query) = request, let serf = access.serf
-        else { return }
-        editor.perform(operation, key) { response in
+    /// Carries out what a query of Serf asks for, and answers it; call this on the node's thread.
+    func take(_ operation: KeyOperation, _ key: [UInt8], for query: QueryKey) {
+        editor.perform(operation, key) { [node = access.node] response in
             Task {
-                _ = await serf { participant, now in
-                    // The asker may have stopped waiting.
-                    (try? participant.answerKeys(query, response, at: now)) ?? []
+                // The asker may have stopped waiting.
+                _ = await node.withSerf { serf, now throws(SerfRefusal) in
+                    ((), try serf.answerKeys(query, response, at: now))
                 }
             }
         }
     }
 
-    /// Has the node answer the calls of other members with the response of `/keys`.
-    func answerCalls() {
-        access.answer(.keys) { [editor] body, _ in
-            let response: Response
-            do throws(Problem) {
-                let change = try KeyringChange(call: body)
-                response = Response(json: try await editor.performAsMember(change))
-            } catch {
-                response = error.response
-            }
-            return RemoteAnswer(response).bytes
+    /// Answers the call of another member with the response of `/keys`.
+    func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+        do throws(Problem) {
+            let ring = try await editor.performAsMember(try KeyringChange(call: body))
+            return RemoteAnswer(Response(json: ring)).bytes
+        } catch {
+            return RemoteAnswer(error.response).bytes
         }
     }
 }

@@ -136,20 +136,14 @@ extension String {
 // MARK: - Of calls
 
 extension KeyAnswer {
-    /// Bytes of an answer to a call: a ring of 16 keys has some 900.
-    static let callBytes = 16 << 10
-
     /// Reads what a call of `pingd.keys` came to.
-    init(_ outcome: CallOrder.Outcome) {
-        switch outcome {
-        case .replied(.ok, let bytes): self = Self(reply: bytes)
-        case .replied(.busy, _), .ended(.overloaded):
-            self = .failed("It has too many calls at the moment.")
-        case .ended(.notCapable):
-            self = .unable("It does not run pingd, or has --no-lanes.")
-        case .replied(.unknownMethod, _), .replied(.failed, _), .replyTooLarge:
-            self = .tooOld
-        case .replied, .ended, .cancelled: self = .silent
+    init(_ result: CallResult) {
+        switch result {
+        case .success(let bytes): self = Self(reply: bytes)
+        case .failure(.busy): self = .failed("It has too many calls at the moment.")
+        case .failure(.notCapable): self = .unable("It does not run pingd, or has --no-lanes.")
+        case .failure(.unknownMethod), .failure(.failed), .failure(.tooLarge): self = .tooOld
+        case .failure: self = .silent
         }
     }
 

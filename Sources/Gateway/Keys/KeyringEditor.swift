@@ -87,7 +87,7 @@ final class KeyringEditor: Sendable {
     }
 
     private func carryOut(_ order: KeyringChange) async throws(Problem) -> KeysBody {
-        guard let keys = await keys() else { throw .nodeStopped }
+        guard let keys = await access.node.keyring() else { throw .nodeStopped }
         guard !keys.isEmpty else { throw .notEncrypted }
         guard let (change, key, next) = try order.applied(to: keys), next != keys
         else { return body(keys) }
@@ -99,10 +99,10 @@ final class KeyringEditor: Sendable {
         _ operation: KeyOperation,
         _ key: [UInt8]
     ) async throws(Problem) -> KeyResponse {
-        guard let keys = await keys() else { throw .nodeStopped }
+        guard let keys = await access.node.keyring() else { throw .nodeStopped }
         var next = keys
         let response = operation.apply(key, to: &next)
-        guard next != keys, let change = operation.change else { return response }
+        guard next != keys, let change = KeyChange(operation) else { return response }
         guard next.count <= KeyringChange.keyLimit else {
             throw .keyringFull(limit: KeyringChange.keyLimit)
         }
@@ -118,41 +118,16 @@ final class KeyringEditor: Sendable {
     ) async throws(Problem) {
         if let reason = save?(next) { throw .keyringNotSaved(reason) }
         do {
-            try await apply(change, key)
+            try await access.node.changeKeys(change, key)
         } catch {
             // The node has stopped or its ring was changed elsewhere: the file follows the node.
-            if let keys = await self.keys() { _ = save?(keys) }
+            if let keys = await access.node.keyring() { _ = save?(keys) }
             throw error == .stopped ? .nodeStopped : .keysChanged
         }
     }
 
     private func body(_ keys: [[UInt8]]) -> KeysBody {
         KeysBody(keys: [KeysBody.Key](ring: keys), saved: save != nil)
-    }
-
-    private func keys() async -> [[UInt8]]? {
-        await withCheckedContinuation { continuation in
-            access.keys { continuation.resume(returning: $0) }
-        }
-    }
-
-    private func apply(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError) {
-        let result: Result<Void, KeyError> = await withCheckedContinuation { continuation in
-            access.changeKeys(change, key) { continuation.resume(returning: $0) }
-        }
-        try result.get()
-    }
-}
-
-extension KeyOperation {
-    /// The change of the node's keyring; `nil` for a list.
-    fileprivate var change: KeyChange? {
-        switch self {
-        case .install: .add
-        case .use: .use
-        case .remove: .remove
-        case .list: nil
-        }
     }
 }
 

@@ -14,9 +14,9 @@ struct KeysRoute: Sendable {
     private let editor: KeyringEditor
     private let cluster: ClusterKeyrings
 
-    init(_ keys: ClusterKeys, access: NodeAccess, serf: SerfLink) {
+    init(_ keys: ClusterKeys, access: NodeAccess) {
         editor = keys.editor
-        cluster = ClusterKeyrings(access: access, serf: serf, editor: keys.editor)
+        cluster = ClusterKeyrings(access: access, editor: keys.editor)
     }
 
     func add(to router: inout Router) {

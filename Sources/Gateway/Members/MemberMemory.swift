@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Journal
-package import Memberlist
+import Memberlist
 import Reactor
 import Serf
 import Synchronization
@@ -24,17 +24,18 @@ package final class MemberMemory: Sendable {
     private let journal: JournalStore
     private let state = Mutex(State())
 
-    package init(_ journal: JournalStore) { self.journal = journal }
+    init(_ journal: JournalStore) { self.journal = journal }
 
     /// The names and addresses of the members that were alive last, at most `limit`.
-    package func formerMembers(
+    package static func formerMembers(
+        in journal: JournalStore,
         limit: Int
     ) async throws(JournalError) -> [(name: String, address: String)] {
         try await journal.perform(.members(limit: limit)).map { ($0.name, $0.address) }
     }
 
     /// Notes the change of a member; the node's thread calls this.
-    package func hear(_ news: NodeEvent) {
+    func hear(_ news: NodeEvent) {
         switch news {
         case .changed(.joined(let member), isSelf: false),
             .changed(.updated(let member), isSelf: false),

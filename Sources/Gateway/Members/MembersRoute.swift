@@ -37,7 +37,7 @@ final class MembersRoute: Sendable {
         let query = try MembersQuery(request.query)
         guard let after = query.after, query.wait > .zero, roster.version <= after
         else { return .now(response(to: request, query.filter)) }
-        return .parked(on: .members, deadline: query.wait) { [self] last in
+        return .parked(on: roster.topic, deadline: query.wait) { [self] last in
             guard last || roster.version > after else { return nil }
             return response(to: request, query.filter)
         }
@@ -149,7 +149,7 @@ struct ProbesRoute: Sendable {
 
     private func probes(_ request: Request) throws(Problem) -> Response {
         try request.query.allow("after")
-        let latest = access.latestProbes(try request.query.sequenceNumber("after"))
+        let latest = access.node.latestProbes.page(after: try request.query.sequenceNumber("after"))
         let probes = latest.probes.map { probe in
             ProbeBody(
                 number: probe.number,

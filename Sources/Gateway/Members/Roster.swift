@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import HTTPServer
 import Memberlist
 import Reactor
 import Synchronization
@@ -11,16 +12,6 @@ import Synchronization
 /// before the node has joined. So it is private to this type. Code that promises something about
 /// all members calls `complete()`, which refuses while they are not known.
 final class Roster: Sendable {
-    /// The node's table; reading it never waits.
-    struct Table: Sendable {
-        var snapshot: @Sendable () -> MemberSnapshot
-        /// The version of that snapshot.
-        var version: @Sendable () -> UInt64
-        var readiness: @Sendable () -> Node.Readiness
-        /// Runs work in order with the node's events.
-        var perform: @Sendable (@escaping @Sendable () -> Void) -> Void = { $0() }
-    }
-
     /// How long members that are expected may stay unheard of, before the list is complete.
     struct Timeouts: Sendable {
         /// Once the node has joined, or has found that no other node of its join list runs.
@@ -34,7 +25,9 @@ final class Roster: Sendable {
         var whenComplete: @Sendable () -> Void
     }
 
-    private let table: Table
+    /// Woken for each new version.
+    let topic = Topic()
+    private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch
     private let timeouts: Timeouts
@@ -45,12 +38,12 @@ final class Roster: Sendable {
     private let merged = Mutex<RosterSnapshot?>(nil)
 
     init(
-        _ table: Table,
+        _ source: any MemberSource,
         history: MemberHistory,
         search: ClusterSearch = .joinList,
         timeouts: Timeouts = Timeouts()
     ) {
-        self.table = table
+        self.source = source
         self.history = history
         self.search = search
         self.timeouts = timeouts
@@ -69,7 +62,7 @@ final class Roster: Sendable {
     var soFar: RosterSnapshot {
         // Read first: a complete list is never made of an earlier table.
         let isComplete = isComplete
-        let (snapshot, changes) = (table.snapshot(), history.changeCount)
+        let (snapshot, changes) = (source.snapshot, history.changeCount)
         let version = Self.version(snapshot.version, changes, isComplete)
         guard history.hasFormerMembers else {
             return RosterSnapshot(snapshot, version: version, isComplete: isComplete)
@@ -86,7 +79,7 @@ final class Roster: Sendable {
     /// The version of `soFar`, which costs less.
     var version: UInt64 {
         let isComplete = isComplete
-        return Self.version(table.version(), history.changeCount, isComplete)
+        return Self.version(source.snapshotVersion, history.changeCount, isComplete)
     }
 
     /// Grows with each of its parts.
@@ -96,27 +89,21 @@ final class Roster: Sendable {
 
     /// Finds a member in any state; throws for an unknown name, with 503 before the join.
     func member(named name: String) throws(Problem) -> Member {
-        if let member = table.snapshot().member(named: name), member.isPresent { return member }
+        if let member = source.snapshot.member(named: name), member.isPresent { return member }
         return try soFar.member(named: name)
     }
 
     /// Whether a member of that name is known to be alive or suspect.
     func isPresent(_ name: String) -> Bool {
-        table.snapshot().member(named: name)?.isPresent ?? false
+        source.snapshot.member(named: name)?.isPresent ?? false
     }
 
-    var localName: String { table.snapshot().localName }
+    var localName: String { source.snapshot.localName }
 
     /// This node as the other members see it.
     var localMember: Member? {
-        let snapshot = table.snapshot()
+        let snapshot = source.snapshot
         return snapshot.member(named: snapshot.localName)
-    }
-
-    /// Why a member that the node's table lacks was not called.
-    func problem(withMissing name: String) -> Problem {
-        do { _ = try member(named: name) } catch { return error }
-        return .membersNotAlive([name])
     }
 
     /// Why nothing was sent to these names, which the node's table lacks.
@@ -129,16 +116,21 @@ final class Roster: Sendable {
 
     // MARK: Finding the cluster
 
+    var readiness: Node.Readiness { source.readiness }
+
+    /// Whether the node takes requests: it has found its cluster, and is not leaving.
+    var isReady: Bool { source.readiness.isReady && isComplete }
+
     /// Whether the node has found its cluster, and knows the fate of the members that it remembers.
     var isComplete: Bool {
         if hasCompleted.load(ordering: .acquiring) { return true }
-        let readiness = table.readiness()
+        let readiness = source.readiness
         guard mayComplete(readiness), readiness.hasJoined || search != .discovery else {
             return false
         }
         // The first node to answer may have just started too, and know no other member.
         guard !readiness.isDialling else { return false }
-        let snapshot = table.snapshot()
+        let snapshot = source.snapshot
         guard history.remembered.allSatisfy({ snapshot.member(named: $0) != nil }) else {
             return false
         }
@@ -165,13 +157,13 @@ final class Roster: Sendable {
 
     /// Sets the time limit for the expected members, once the node has come far enough.
     func nodeHasPublished() {
-        guard !isComplete, case let readiness = table.readiness(), mayComplete(readiness) else {
+        guard !isComplete, case let readiness = source.readiness, mayComplete(readiness) else {
             return
         }
         let isAlone = !readiness.hasJoined && !readiness.isFirst && !history.remembered.isEmpty
         let end = MonotonicClock.now + (isAlone ? timeouts.alone : timeouts.afterJoin)
         timeout.set(to: end) { [weak self] in
-            self?.table.perform { [weak self] in self?.endSearch() }
+            self?.source.perform { [weak self] in self?.endSearch() }
         }
     }
 

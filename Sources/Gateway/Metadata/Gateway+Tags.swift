@@ -4,10 +4,13 @@ import GatewayAPI
 
 /// The tags of the configuration, which a reload may change.
 extension Gateway {
+    private static let noNode = "Only a member of a cluster has tags."
+
     /// Why the node cannot have these tags, a JSON object or nothing; `nil` if it can.
     package func refusal(ofTags tags: [UInt8]) -> String? {
+        guard let metadata = services.node?.metadata else { return Self.noNode }
         do throws(Problem) {
-            _ = try services.metadata.present.replacingTags(with: .object(OwnMetadata(tags).tags))
+            _ = try metadata.present.replacingTags(with: .object(OwnMetadata(tags).tags))
             return nil
         } catch {
             return error.body.detail
@@ -16,10 +19,11 @@ extension Gateway {
 
     /// Replaces the node's tags by these, a JSON object or nothing, and tells the cluster.
     package func replaceTags(_ tags: [UInt8]) async -> TagsOutcome {
+        guard let metadata = services.node?.metadata else { return .refused(Self.noNode) }
         let wanted = JSONTree.object(OwnMetadata(tags).tags)
         return await withCheckedContinuation { continuation in
             do throws(Problem) {
-                try services.metadata.change(
+                try metadata.change(
                     timeout: .seconds(10),
                     { present throws(Problem) in try present.replacingTags(with: wanted) },
                     completion: { continuation.resume(returning: TagsOutcome($1)) }

@@ -107,14 +107,14 @@ struct MetaRoute: Sendable {
 /// of two simultaneous patches would undo the first.
 final class MetadataEditor: Sendable {
     private let access: NodeAccess
-    private let metadata: Mutex<OwnMetadata>
+    /// `nil` until the first use: the editor is made before the node has announced itself.
+    private let metadata = Mutex<OwnMetadata?>(nil)
 
-    init(access: NodeAccess) {
-        self.access = access
-        metadata = Mutex(OwnMetadata(access.roster.localMember?.metadata ?? []))
-    }
+    init(access: NodeAccess) { self.access = access }
 
-    var present: OwnMetadata { metadata.withLock { $0 } }
+    var present: OwnMetadata { metadata.withLock { $0 ?? initial } }
+
+    private var initial: OwnMetadata { OwnMetadata(access.roster.localMember?.metadata ?? []) }
 
     /// Changes the metadata; `completion` runs when the cluster has been told, or with the failure.
     func change(
@@ -123,12 +123,12 @@ final class MetadataEditor: Sendable {
         completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void
     ) throws(Problem) {
         try metadata.withLock { present throws(Problem) in
-            guard !access.readiness().isLeaving else { throw .leaving }
-            let next = try change(present)
-            let previous = present
+            guard !access.node.readiness.isLeaving else { throw .leaving }
+            let previous = present ?? initial
+            let next = try change(previous)
             present = next
             // The lock is still held, so that the node gets the changes in their order.
-            access.updateMetadata(next.bytes, timeout) { [self] result in
+            access.node.updateMetadata(next.bytes, timeout: timeout) { [self] result in
                 if case .failure(let error) = result {
                     if case .metadataTooLarge = error { withdraw(next, for: previous) }
                     completion(next, error)
@@ -147,15 +147,16 @@ final class MetadataEditor: Sendable {
     /// Announces where the API listens, unless the metadata says so already.
     func announce(_ announcement: NodeAdvertisement?, logger: Logger) {
         metadata.withLock { present in
-            var next = present
+            let previous = present ?? initial
+            var next = previous
             next.announce(announcement)
-            guard next != present else { return }
+            guard next != previous else { return }
             guard next.bytes.count <= OwnMetadata.limitBytes else {
                 logger.warning("the tags leave no room to announce the address of the HTTP API")
                 return
             }
             present = next
-            access.updateMetadata(next.bytes, .seconds(10)) { result in
+            access.node.updateMetadata(next.bytes, timeout: .seconds(10)) { result in
                 guard case .failure(let error) = result else { return }
                 logger.debug(
                     "the address of the HTTP API is not announced yet",

@@ -63,7 +63,7 @@ struct MetricsRoute: Sendable {
         let answered =
             "1 if the node's thread answered this scrape; if 0, its series are missing."
         writer.write(.gauge("pingd_node_responding", answered), report != nil)
-        let readiness = access.readiness()
+        let readiness = access.node.readiness
         writer.write(
             .gauge("pingd_node_ready", "1 if GET /readyz returns 200."),
             access.isReady
@@ -234,9 +234,6 @@ final class ServerReference: Sendable {
 
     /// Where the API listens; `nil` until the server has started.
     var address: String? { state.withLock { $0.server }?.boundAddress }
-
-    /// See `Server.wake`.
-    func wake(_ topic: Topic) { state.withLock { $0.server }?.wake(topic) }
 
     /// See `Server.identity`.
     var identity: ServerIdentity? { state.withLock { $0.server }?.identity }

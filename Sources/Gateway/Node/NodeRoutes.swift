@@ -10,8 +10,6 @@ import Messaging
 
 /// `GET /self`: this node, its counters and its queues; other members call the method `self`.
 struct SelfRoute: Sendable {
-    static let method = "self"
-
     let access: NodeAccess
     let server: ServerReference
     let counts: NamedCounts
@@ -34,21 +32,19 @@ struct SelfRoute: Sendable {
         }
     }
 
-    /// Has the node answer calls of `self` with the same body, but for the client's permissions.
-    func answerCalls() {
-        access.serve(Self.method) { _ throws(CallError) in
-            let report = await withCheckedContinuation { continuation in
-                access.report { continuation.resume(returning: $0) }
-            }
-            guard let report else { throw .stopped }
-            var json = JSONWriter(capacity: 2_048)
-            json.write(body(report, nil))
-            return json.bytes
+    /// Answers another member with the same body, but for the client's permissions.
+    func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        let report = await withCheckedContinuation { continuation in
+            access.report { continuation.resume(returning: $0) }
         }
+        guard let report else { throw .stopped }
+        var json = JSONWriter(capacity: 2_048)
+        json.write(body(report, nil))
+        return json.bytes
     }
 
     private func body(_ report: NodeReport, _ permissions: [Permission]?) -> SelfBody {
-        let readiness = access.readiness()
+        let readiness = access.node.readiness
         let (counters, queues) = counts.now(with: report)
         return SelfBody(
             name: report.name,
@@ -77,7 +73,9 @@ struct HealthRoute: Sendable {
     /// A node whose thread needs longer than this is not healthy.
     private static let timeout: Duration = .seconds(1)
 
-    let access: NodeAccess
+    let roster: Roster
+    /// `nil` if the members come from no node.
+    let access: NodeAccess?
     let feed: Feed
 
     func add(to router: inout Router) {
@@ -86,6 +84,7 @@ struct HealthRoute: Sendable {
     }
 
     private func health(_: Request) -> Handling {
+        guard let access else { return .now(Self.response(unless: nil)) }
         let deadline = Deadline(Self.timeout) {
             Self.response(unless: "The node does not respond.")
         }
@@ -108,8 +107,8 @@ struct HealthRoute: Sendable {
 
     /// Why the node is not ready; `nil` when it is.
     private func unreadiness(_ trouble: JournalError?) -> String? {
-        let readiness = access.readiness()
-        if access.isReady {
+        let readiness = roster.readiness
+        if roster.isReady {
             switch trouble {
             case nil: return nil
             case .misplaced: return "The data directory was deleted, moved or replaced."
@@ -148,19 +147,21 @@ struct LeaveRoute: Sendable {
         return .respondingTask(.node(after: EventsAndQueries.finishTimeout + timeout * 2)) {
             responder in
             await finish()
-            access.leave(timeout) { result in
-                responder.complete { Self.response(to: result) }
-                whenLeft()
-            }
+            await access.node.finishCalls(within: timeout)
+            let response = await leave(within: timeout)
+            responder.complete { response }
+            whenLeft()
         }
     }
 
-    private static func response(to result: Result<Void, LeaveError>) -> Response {
-        switch result {
-        case .success: Response(json: LeaveBody(told: true))
-        case .failure(.timedOut): Response(json: LeaveBody(told: false))
-        // `cancelled` cannot occur: the gateway does not wait in a task.
-        case .failure(.stopped), .failure(.cancelled): Problem.nodeStopped.response
+    private func leave(within timeout: Duration) async -> Response {
+        do throws(LeaveError) {
+            try await access.node.leave(timeout: timeout)
+            return Response(json: LeaveBody(told: true))
+        } catch .timedOut {
+            return Response(json: LeaveBody(told: false))
+        } catch {
+            return Problem.nodeStopped.response
         }
     }
 }
@@ -180,11 +181,9 @@ struct JoinRoute: Sendable {
         try request.query.allow()
         try request.requireJSON()
         let (addresses, timeout) = try Self.order(request.body)
-        guard !access.readiness().isLeaving else { throw .leaving }
-        return .callback(.node(after: timeout)) { responder in
-            access.join(addresses, timeout) { outcomes in
-                responder.complete { Self.response(to: outcomes, timeout: timeout) }
-            }
+        guard !access.node.readiness.isLeaving else { throw .leaving }
+        return .task(.node(after: timeout)) {
+            Self.response(to: await access.node.join(addresses, timeout: timeout), timeout: timeout)
         }
     }
 

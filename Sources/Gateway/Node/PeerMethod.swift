@@ -2,29 +2,47 @@
 
 import Memberlist
 
-/// The methods `pingd.*`, which nodes call on each other (docs/lane-protocol.md §8).
+/// The methods that pingd nodes call on each other (docs/lane-protocol.md §8).
 ///
 /// Their callee trusts the calling node: it believes the client's address in a relayed request, and
-/// the numbers of messages. So a method is closed to clients unless it names a permission.
-struct PeerMethod: Sendable {
-    let name: String
-    /// The most bytes of a call's body; a longer one fails the call.
-    let bodyLimit: Int
-    /// What a client needs beside `send`, as for the route that does the same; `nil` for no client.
-    var permission: Permission?
+/// the numbers of messages. So a method `pingd.*` is closed to clients unless it names a permission.
+enum PeerMethod: String, CaseIterable {
+    case deliver = "pingd.deliver"
+    case event = "pingd.event"
+    case query = "pingd.query"
+    case proxy = "pingd.proxy"
+    case read = "pingd.read"
+    case view = "pingd.view"
+    case forget = "pingd.forget"
+    case keys = "pingd.keys"
+    /// The response of `GET /self`; any client that may call can ask for it.
+    case report = "self"
 
-    static let deliver = PeerMethod(name: "pingd.deliver", bodyLimit: OutboxBatch.byteLimit)
-    static let event = PeerMethod(name: "pingd.event", bodyLimit: OutboxBatch.byteLimit)
-    /// The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
-    static let query = PeerMethod(name: "pingd.query", bodyLimit: 1 << 20 + 256)
-    /// The body is streamed, so its length has no limit.
-    static let proxy = PeerMethod(name: "pingd.proxy", bodyLimit: .max)
-    static let read = PeerMethod(name: "pingd.read", bodyLimit: 8_192, permission: .read)
-    static let view = PeerMethod(name: "pingd.view", bodyLimit: 64, permission: .read)
-    static let forget = PeerMethod(name: "pingd.forget", bodyLimit: 4_096, permission: .operate)
-    static let keys = PeerMethod(name: "pingd.keys", bodyLimit: 128, permission: .operate)
+    struct Rules {
+        /// The most bytes of a call's body; a longer one fails the call.
+        let bodyLimit: Int
+        /// The most bytes of a reply that the caller accepts.
+        let replyLimit: Int
+        /// What a client needs beside `send`, as for the route that does the same; `nil` for no
+        /// client.
+        var permission: Permission?
+    }
 
-    static let all = [deliver, event, query, proxy, read, view, forget, keys]
+    var rules: Rules {
+        switch self {
+        case .deliver, .event: Rules(bodyLimit: OutboxBatch.byteLimit, replyLimit: 1_024)
+        // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
+        case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)
+        // Both bodies are streamed, so their length has no limit.
+        case .proxy: Rules(bodyLimit: .max, replyLimit: .max)
+        // The reply can list some 20,000 members.
+        case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
+        case .view: Rules(bodyLimit: 64, replyLimit: ClusterView.byteLimit, permission: .read)
+        case .forget: Rules(bodyLimit: 4_096, replyLimit: 4_096, permission: .operate)
+        case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)
+        case .report: Rules(bodyLimit: 1 << 20, replyLimit: 8 << 20)
+        }
+    }
 
     static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: "pingd.".utf8) }
 
@@ -33,7 +51,7 @@ struct PeerMethod: Sendable {
     /// - Throws: if no client may call the method.
     static func permission(toCall name: String) throws(Problem) -> Permission? {
         guard isReserved(name) else { return nil }
-        guard let permission = all.first(where: { $0.name == name })?.permission else {
+        guard let permission = PeerMethod(rawValue: name)?.rules.permission else {
             throw .reservedMethod
         }
         return permission
@@ -44,17 +62,13 @@ extension PeerMethod {
     /// Answers a call, whose whole body has been read.
     typealias Handler = @Sendable (_ body: [UInt8], CallRequest) async throws(CallError) -> [UInt8]
 
-    /// Makes a handler for the node, which reads the body within this method's limit.
-    func answer(with handler: @escaping Handler) -> NodeSettings.CallHandler {
-        { request throws(CallError) in
-            try await handler(request.body.collect(upTo: bodyLimit), request)
+    /// Reads the body of each call within this method's limit, and replies with `handler`'s result.
+    func answered(by handler: @escaping Handler) -> CallMethod {
+        let limit = rules.bodyLimit
+        return { call in
+            call.reply { request throws(CallError) in
+                try await handler(request.body.collect(upTo: limit), request)
+            }
         }
-    }
-}
-
-extension NodeAccess {
-    /// Has the node answer the calls of other nodes.
-    func answer(_ method: PeerMethod, with handler: @escaping PeerMethod.Handler) {
-        serve(method.name, method.answer(with: handler))
     }
 }

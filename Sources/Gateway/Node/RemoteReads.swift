@@ -17,8 +17,6 @@ final class NodesRoute: Sendable {
         "self", "status", "members", "history", "probes", "samples", "metrics", "owner",
         "coordinates", "rtt",
     ]
-    /// Bytes of an answer, some 20,000 members.
-    static let answerBytes = 8 << 20
     /// Answers that may be under way at once, since each is held in memory as a whole.
     static let readsAtOnce = 32
     /// How long the member may take, beside the time that the client wants to wait for news.
@@ -58,7 +56,7 @@ final class NodesRoute: Sendable {
             guard underWay.add(1, ordering: .relaxed).newValue <= Self.readsAtOnce else {
                 throw .tooManyReads
             }
-            return await answer(of: name, to: Self.target(of: request), within: timeout)
+            return try await answer(of: name, to: Self.target(of: request), within: timeout)
         }
     }
 
@@ -73,23 +71,22 @@ final class NodesRoute: Sendable {
         of member: String,
         to target: String,
         within timeout: Duration
-    ) async -> Response {
-        let isSelf = target.prefix { $0 != "?" } == "/" + SelfRoute.method
-        let method = isSelf ? SelfRoute.method : PeerMethod.read.name
-        let body = isSelf ? [] : Array(target.utf8)
-        let order = CallOrder(member, method, body: body, timeout: timeout)
-        switch await order.reply(atMost: Self.answerBytes, by: access.call) {
-        case .ended(let failure): return Problem.call(failure, member).response
-        case .cancelled: return Problem.nodeStopped.response
-        case .replyTooLarge:
-            return Problem.answerTooLarge(member, limit: Self.answerBytes).response
-        case .replied(.ok, let body):
-            if isSelf { return RemoteAnswer(.ok, .json, body).response }
-            return RemoteAnswer(body)?.response ?? Problem.proxyBadAnswer(member).response
-        case .replied(.unknownMethod, _): return Problem.notReadable(member).response
-        case .replied(let status, let words):
-            return Problem.call(status, words, member, method: method).response
+    ) async throws(Problem) -> Response {
+        let method: PeerMethod = target.prefix { $0 != "?" } == "/self" ? .report : .read
+        let body = method == .report ? [] : Array(target.utf8)
+        let reply: [UInt8]
+        do {
+            reply = try await access.call(method, of: member, body: body, within: timeout)
+        } catch {
+            switch error {
+            case .tooLarge(let limit): throw .answerTooLarge(member, limit: limit)
+            case .unknownMethod: throw .notReadable(member)
+            default: throw .call(error, member, method: method.rawValue)
+            }
         }
+        let answer = method == .report ? RemoteAnswer(.ok, .json, reply) : RemoteAnswer(reply)
+        guard let answer else { throw .proxyBadAnswer(member) }
+        return answer.response
     }
 }
 
@@ -103,7 +100,7 @@ struct NodeReads: Sendable {
     /// The routes of this node, for members instead of clients.
     private let routes: Router
 
-    /// Takes the routes of the API; `admission` says whether the node lets anybody read.
+    /// Takes the routes of the API; `admission` says whether the node allows reading at all.
     init(_ routes: Router, admission: AccessControl) {
         var routes = routes
         routes.admission = { head in
@@ -115,15 +112,13 @@ struct NodeReads: Sendable {
         self.routes = routes
     }
 
-    func answerCalls(of access: NodeAccess) {
-        access.answer(.read) { body, request in
-            let target = String(decoding: body, as: UTF8.self)
-            guard Self.isReadable(target) else {
-                return RemoteAnswer(Problem.server(.notFound(path: target)).response).bytes
-            }
-            let limit = max(.zero, (request.timeout ?? .seconds(10)) - Self.margin)
-            return RemoteAnswer(await routes.respond(toGet: target, within: limit)).bytes
+    func answer(_ body: [UInt8], _ request: CallRequest) async -> [UInt8] {
+        let target = String(decoding: body, as: UTF8.self)
+        guard Self.isReadable(target) else {
+            return RemoteAnswer(Problem.server(.notFound(path: target)).response).bytes
         }
+        let limit = max(.zero, (request.timeout ?? .seconds(10)) - Self.margin)
+        return RemoteAnswer(await routes.respond(toGet: target, within: limit)).bytes
     }
 
     private static func isReadable(_ target: String) -> Bool {

@@ -192,30 +192,29 @@ final class Outbox: Sendable {
             identity: messages[0].identity,
             entries: messages.map { OutboxBatch.Entry(number: $0.number, payload: $0.payload) }
         )
-        let call = CallOrder(
-            name,
-            PeerMethod.deliver.name,
-            body: batch.bytes,
-            timeout: Self.callTimeout
-        )
         let tried = state.withLock { state in
             let tried = state.tried[name] ?? 0
             state.tried[name] = max(tried, messages[messages.count - 1].number)
             return tried
         }
-        switch await call.reply(atMost: 1_024, by: access.call) {
-        case .replied(.ok, let body):
-            let new = messages.filter { $0.number > tried }
-            let refused = try await renewIdentity(of: new, name, OutboxReply(body))
-            try await complete(messages.filter { !refused.contains($0.number) }, as: .delivered)
-        case .replied(.unknownMethod, _), .ended(.notCapable):
-            if let status = await sendAlone(messages[0]) {
-                try await complete([messages[0]], as: status)
-            } else {
-                await postpone(messages[0])
+        let reply: [UInt8]
+        do throws(CallError) {
+            reply = try await access.call(
+                .deliver,
+                of: name,
+                body: batch.bytes,
+                within: Self.callTimeout
+            )
+        } catch {
+            let isOlder = error == .unknownMethod || error == .notCapable(name)
+            guard isOlder, let status = await sendAlone(messages[0]) else {
+                return await postpone(messages[0])
             }
-        default: await postpone(messages[0])
+            return try await complete([messages[0]], as: status)
         }
+        let new = messages.filter { $0.number > tried }
+        let refused = try await renewIdentity(of: new, name, OutboxReply(reply))
+        try await complete(messages.filter { !refused.contains($0.number) }, as: .delivered)
     }
 
     /// Gives messages a new identity if the recipient has taken them for repeated ones, because
@@ -264,7 +263,7 @@ final class Outbox: Sendable {
         var order = SendOrder(to: .named([message.recipient]), payload: message.payload)
         order.confirm = .delivered
         let result = await withCheckedContinuation { continuation in
-            access.send(order) { continuation.resume(returning: $0) }
+            access.node.send(order) { continuation.resume(returning: $0) }
         }
         guard case .success(let deliveries) = result, let delivery = deliveries.first else {
             return nil

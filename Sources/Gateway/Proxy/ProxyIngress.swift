@@ -66,7 +66,7 @@ final class ProxyIngress: Sendable {
         let isWhole = body.count <= Self.callBytes
         let order = CallOrder(
             member,
-            PeerMethod.proxy.name,
+            PeerMethod.proxy.rawValue,
             body: isWhole ? body : Array(body[..<Self.callBytes]),
             isStreamed: isStreamed || !isWhole,
             timeout: nil

@@ -59,7 +59,7 @@ struct ProxyRoute: Sendable {
         guard let bytes = RelayWriter.request(head, isWhole: head.length == .none) else {
             throw .proxyHeadTooLarge
         }
-        guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let place = head.isUpgrade ? upgrades.admit(to: name) : nil
         guard !head.isUpgrade || place != nil else { throw .proxyBusy(name) }
         counts.requests.increment()
@@ -72,7 +72,7 @@ struct ProxyRoute: Sendable {
             counts: counts,
             upgrade: place
         )
-        ingress.start(bytes, by: access.call)
+        ingress.start(bytes, by: access.node.call)
         return .open(patience: patience) { ingress.receive($0) }
     }
 

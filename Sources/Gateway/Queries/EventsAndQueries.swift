@@ -13,21 +13,19 @@ struct EventsAndQueries: Sendable {
 
     private let access: NodeAccess
     private let feed: Feed
-    private let server: ServerReference
     private let outbox: EventOutbox
     private let gossip: SerfEventSender
     private let asker: QueryAsker
     /// The queries that wait for an application.
     private let queries = CallBroker(countedAs: "queries")
 
-    init(_ access: NodeAccess, _ feed: Feed, _ serf: SerfLink, _ server: ServerReference) {
+    init(_ access: NodeAccess, _ feed: Feed) {
         self.access = access
         self.feed = feed
-        self.server = server
         let (journal, marks) = (feed.userEvents.journal, feed.userEvents.marks)
         outbox = EventOutbox(access, journal: journal, unfinished: marks.unfinishedOutbox)
         gossip = SerfEventSender(access)
-        asker = QueryAsker(access, serf, answerLimit: queries.bodyLimit)
+        asker = QueryAsker(access)
     }
 
     /// See `CallBroker.statistics`.
@@ -37,20 +35,11 @@ struct EventsAndQueries: Sendable {
         UserEventRoute(access: access, feed: feed, outbox: outbox, gossip: gossip, keys: keys)
             .add(to: &routes)
         WorkerRoute(work: .queries, broker: queries).add(to: &routes)
-        let wake: @Sendable () -> Void = { [server] in server.wake(.queries) }
-        QueryRoute(access: access, asker: asker, wake: wake).add(to: &routes)
+        QueryRoute(access: access, asker: asker).add(to: &routes)
     }
 
     /// Takes the queries of other members.
-    func connect() {
-        queries.whenOffered { [server] in server.wake(.queries) }
-        QueryResponder(access: access, broker: queries).answerCalls()
-    }
-
-    /// Takes a query of a Serf cluster; call this on the node's thread.
-    func take(_ request: SerfLink.Request) {
-        QueryResponder(access: access, broker: queries).take(request)
-    }
+    var responder: QueryResponder { QueryResponder(access: access, broker: queries) }
 
     /// Sends events to members that are back; call this when the member list changes.
     func membersChanged() { outbox.membersChanged() }
@@ -65,9 +54,4 @@ struct EventsAndQueries: Sendable {
         }
         await outbox.saveOutcome()
     }
-}
-
-extension Topic {
-    /// A query for an application, or an answer to a query of this node.
-    static let queries = Topic(4)
 }

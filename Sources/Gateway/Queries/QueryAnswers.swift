@@ -84,13 +84,13 @@ final class StreamedAnswers: QueryAnswers {
     }
 
     private let responder: Responder
-    /// Has the server look for more lines.
-    private let wake: @Sendable () -> Void
+    /// Woken for each line.
+    private let topic: Topic
     private let state = Mutex(State())
 
-    init(_ responder: Responder, wake: @escaping @Sendable () -> Void) {
+    init(_ responder: Responder, on topic: Topic) {
         self.responder = responder
-        self.wake = wake
+        self.topic = topic
     }
 
     /// Has `action` run when the client has left, or has got everything.
@@ -109,7 +109,7 @@ final class StreamedAnswers: QueryAnswers {
         let reader = Reader(self)
         responder.begin(
             head,
-            ResponseStream(on: .queries, from: 0) { _, content, occasion in
+            ResponseStream(on: topic, from: 0) { _, content, occasion in
                 guard case .room(let bytes) = occasion else { return .wait }
                 return reader.answers.take(bytes, into: &content)
             }
@@ -126,7 +126,7 @@ final class StreamedAnswers: QueryAnswers {
             state.lines.append(0x0A)
             state.isOver = isLast
         }
-        wake()
+        topic.wake()
     }
 
     private func take(_ room: Int, into content: inout [UInt8]) -> ResponseStream.Step {

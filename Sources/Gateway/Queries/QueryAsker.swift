@@ -3,7 +3,6 @@
 import GatewayAPI
 import JSONText
 import Memberlist
-import Messaging
 import Serf
 import Synchronization
 
@@ -20,16 +19,9 @@ final class QueryAsker: Sendable {
     private static let usualTimeout = Duration.seconds(10)
 
     private let access: NodeAccess
-    private let serf: SerfLink
-    /// Bytes of the largest answer.
-    private let answerLimit: Int
     private let underWay = Atomic(0)
 
-    init(_ access: NodeAccess, _ serf: SerfLink, answerLimit: Int) {
-        self.access = access
-        self.serf = serf
-        self.answerLimit = answerLimit
-    }
+    init(_ access: NodeAccess) { self.access = access }
 
     /// Asks a query, and returns when each member that was asked has answered, or when the time is
     /// over.
@@ -41,7 +33,7 @@ final class QueryAsker: Sendable {
             throw .tooManyQueries(limit: Self.limit)
         }
         let members = try order.members(in: access.roster.complete())
-        if access.serf == nil {
+        if !access.node.speaksSerf {
             await call(members, order, answers)
         } else {
             try await gossip(order, answers)
@@ -55,8 +47,8 @@ final class QueryAsker: Sendable {
         _ answers: some QueryAnswers
     ) async throws(Problem) {
         let start = ContinuousClock.now
-        let replies: AsyncStream<SerfLink.Reply>
-        switch await serf.ask(order.question, by: access) {
+        let replies: AsyncStream<SerfReply>
+        switch await access.node.ask(order.question) {
         case nil: throw .nodeStopped
         case .failure(let refusal)?: throw .serf(refusal, payloadBytes: order.payload.count)
         case .success(let stream)?: replies = stream
@@ -67,7 +59,6 @@ final class QueryAsker: Sendable {
             case .answered(let member, let payload):
                 answers.add(QueryAnswerBody(payload, from: member, since: start))
             case .ended(let silent): return answers.end(silent: silent)
-            case .acknowledged: continue
             }
         }
     }
@@ -81,25 +72,31 @@ final class QueryAsker: Sendable {
     ) async {
         answers.begin()
         let start = ContinuousClock.now
-        let limit = min(answerLimit, Self.answerBytes / max(1, members.count))
+        let limit = min(PeerMethod.query.rules.replyLimit, Self.answerBytes / max(1, members.count))
         let body = QueryMessage(name: order.name, payload: order.payload).bytes
-        let silent = await withTaskGroup(of: (String, CallOrder.Outcome).self) { group in
+        let silent = await withTaskGroup(of: (String, CallResult).self) { group in
             for member in members {
                 let call = CallOrder(
                     member,
-                    PeerMethod.query.name,
+                    PeerMethod.query.rawValue,
                     body: body,
                     timeout: order.timeout ?? Self.usualTimeout
                 )
-                group.addTask { [access] in
-                    (member, await call.reply(atMost: limit, by: access.call))
+                group.addTask { [node = access.node] in
+                    do throws(CallError) {
+                        return (
+                            member, .success(try await call.reply(atMost: limit, by: node.call))
+                        )
+                    } catch {
+                        return (member, .failure(error))
+                    }
                 }
             }
             var silent: [String] = []
-            for await (member, outcome) in group {
-                if case .replied(.ok, let payload) = outcome {
+            for await (member, result) in group {
+                if case .success(let payload) = result {
                     answers.add(QueryAnswerBody(payload, from: member, since: start))
-                } else if let reason = Self.failure(outcome, limit: limit) {
+                } else if case .failure(let error) = result, let reason = Self.reason(of: error) {
                     answers.add(QueryAnswerBody(from: member, ms: start.age, error: reason))
                 } else {
                     silent.append(member)
@@ -112,15 +109,13 @@ final class QueryAsker: Sendable {
 
     /// Why a member has no answer; `nil` if it was silent, or if no application there takes the
     /// query.
-    private static func failure(_ outcome: CallOrder.Outcome, limit: Int) -> String? {
-        switch outcome {
-        case .replied(.failed, let words):
-            words.isEmpty
-                ? "The application failed without a reason."
-                : String(decoding: words.prefix(4_096), as: UTF8.self)
-        case .replyTooLarge: "The answer is larger than \(limit) bytes."
-        case .ended(.notCapable): "The member does not run pingd, or has --no-lanes."
-        case .replied, .ended, .cancelled: nil
+    private static func reason(of error: CallError) -> String? {
+        switch error {
+        case .failed(""): "The application failed without a reason."
+        case .failed(let message): message
+        case .tooLarge(let limit): "The answer is larger than \(limit) bytes."
+        case .notCapable: "The member does not run pingd, or has --no-lanes."
+        default: nil
         }
     }
 }

@@ -8,33 +8,24 @@ import Wire
 ///
 /// A query that no application takes is not answered.
 struct QueryResponder: Sendable {
-    /// The longest time for which a Serf member can wait.
-    private static let longestWait = Duration.seconds(3_600)
-
     let access: NodeAccess
     let broker: CallBroker
 
-    /// Answers the queries that come over lanes.
-    func answerCalls() {
-        access.answer(.query) { body, request throws(CallError) in
-            guard let query = QueryMessage(body) else {
-                throw .failed("the request is not a query")
-            }
-            return try await broker.answer(
-                query.name,
-                of: request.caller,
-                query.payload,
-                within: request.timeout
-            )
-        }
+    /// Answers a query that comes over a lane.
+    func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
+        return try await broker.answer(
+            query.name,
+            of: request.caller,
+            query.payload,
+            within: request.timeout
+        )
     }
 
     /// Takes a query of a Serf cluster; call this on the node's thread.
-    func take(_ request: SerfLink.Request) {
-        guard case .query(let query) = request, broker.isServed(query.name.text),
-            let serf = access.serf
-        else { return }
-        let timeout = min(.nanoseconds(max(0, query.timeout)), Self.longestWait)
+    func take(_ query: Query) {
+        guard broker.isServed(query.name.text) else { return }
+        let timeout = min(.nanoseconds(max(0, query.timeout)), SerfQuery.longestTimeout)
         let limit = QueryResponse.payloadLimit(
             to: query.key,
             from: MemberName(access.roster.localName),
@@ -49,7 +40,9 @@ struct QueryResponder: Sendable {
                 replyLimit: limit
             )
             guard let answer else { return }
-            _ = await serf { serf, now in (try? serf.answer(query.key, answer, at: now)) ?? [] }
+            _ = await access.node.withSerf { serf, now throws(SerfRefusal) in
+                ((), try serf.answer(query.key, answer, at: now))
+            }
         }
         // The asker cannot cancel a query, as the caller of a lane cancels its call.
         Task {

@@ -11,8 +11,8 @@ struct QueryRoute: Sendable {
 
     let access: NodeAccess
     let asker: QueryAsker
-    /// Has the server look at the streams of answers.
-    let wake: @Sendable () -> Void
+    /// Woken for each answer that is streamed.
+    let topic = Topic()
 
     func add(to router: inout Router) {
         router.on(.post, "/queries/{name}", for: .send, handle: ask)
@@ -20,7 +20,7 @@ struct QueryRoute: Sendable {
 
     private func ask(_ request: Request) throws(Problem) -> Handling {
         let order = try QueryOrder(request)
-        guard !access.readiness().isLeaving else { throw .server(.shuttingDown) }
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let deadline = Deadline.node(after: order.timeout ?? Self.longestTimeout, cancelsWork: true)
         return .respondingTask(deadline) { (responder) async throws(Problem) in
             guard Self.wantsStream(request.fields) else {
@@ -32,7 +32,7 @@ struct QueryRoute: Sendable {
 
     /// Asks until the query ends, or until the client stops reading the answers.
     private func stream(_ order: QueryOrder, to responder: Responder) async throws(Problem) {
-        let answers = StreamedAnswers(responder, wake: wake)
+        let answers = StreamedAnswers(responder, on: topic)
         let asking = Task { () -> Problem? in
             do throws(Problem) { try await asker.ask(order, answers) } catch { return error }
             return nil

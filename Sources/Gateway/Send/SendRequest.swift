@@ -205,7 +205,9 @@ struct SendRequest {
             members = .named([owner.name])
         case .chosen(let choice):
             let roster = try access.roster.complete()
-            members = .named(try choice.members(in: roster, roundTrip: access.roundTrip))
+            members = .named(
+                try choice.members(in: roster, roundTrip: access.node.latestProbes.roundTrip)
+            )
         }
         var order = SendOrder(to: members, payload: payload, reliable: reliable, timeout: timeout)
         order.confirm = wait ?? .sent

@@ -66,7 +66,7 @@ struct SendRoute: Sendable {
             receipts.update(id, index, RecipientResultBody(delivery))
         }
         let confirm = order.confirm
-        access.send(order) { [receipts, roster = access.roster] result in
+        access.node.send(order) { [receipts, roster = access.roster] result in
             switch result {
             case .failure(.unknownMembers(let names)):
                 responder.complete { roster.problem(withMissing: names).response }
@@ -101,10 +101,9 @@ struct BroadcastRoute: Sendable {
             guard access.roster.isComplete else { throw .membersNotKnown }
             let claim = RequestClaim()
             let deadline = Deadline(Deadline.nodeTimeout) { Problem.late(claim).response }
-            return .callback(deadline) { responder in
-                access.broadcast(payload, claim) { result in
-                    responder.complete { Self.response(to: result, bytes: payload.count) }
-                }
+            return .task(deadline) {
+                let result = await access.node.broadcastToAll(payload, claim: claim)
+                return Self.response(to: result, bytes: payload.count)
             }
         }
     }

@@ -92,7 +92,7 @@ package enum Reply: Sendable {
     /// the deadline. If that returns `nil`, the response is 503. If the client disconnects, the
     /// request ends without another call.
     case parked(
-        on: Topic = .first,
+        on: Topic,
         deadline: Duration,
         check: @Sendable (_ last: Bool) -> Response?
     )

@@ -16,13 +16,13 @@ package final class Server: Sendable {
     package let boundAddress: String
 
     private let context: ServerContext
-    private let loops: [(remote: LoopRemote, topics: [TopicHandle])]
+    private let loops: [(remote: LoopRemote, waiting: WaitCounts)]
     private let socketFile: UnixSocketFile?
 
     private init(
         boundAddress: String,
         context: ServerContext,
-        loops: [(remote: LoopRemote, topics: [TopicHandle])],
+        loops: [(remote: LoopRemote, waiting: WaitCounts)],
         socketFile: UnixSocketFile?
     ) {
         self.boundAddress = boundAddress
@@ -40,17 +40,17 @@ package final class Server: Sendable {
         let count = max(1, settings.threads)
         let context = ServerContext(settings, router: router, logger: logger)
         let sockets = try settings.address.bind(count: count)
-        var loops: [(remote: LoopRemote, topics: [TopicHandle])] = []
+        var loops: [(remote: LoopRemote, waiting: WaitCounts)] = []
         for (index, socket) in sockets.enumerated() {
-            let topics = (0..<Topic.count).map { _ in TopicHandle() }
+            let waiting = WaitCounts()
             do throws(Errno) {
                 let remote = try LoopThread.start(name: "http-\(index + 1)") { loop in
-                    let server = ServerLoop(loop, context: context, topics: topics)
+                    let server = ServerLoop(loop, context: context, waitCounts: waiting)
                     loop.resident = server
                     loop.gathersWakes = true
                     if let socket = socket.take() { server.listen(on: socket) }
                 }
-                loops.append((remote, topics))
+                loops.append((remote, waiting))
             } catch {
                 Self.finish(loops.map(\.remote), grace: .zero)
                 throw .system(address: "\(settings.address)", error)
@@ -64,17 +64,6 @@ package final class Server: Sendable {
             loops: loops,
             socketFile: socketFile
         )
-    }
-
-    /// Has all parked requests and streams on `topic` check for news.
-    ///
-    /// Cheap if there are none, or if a wake is already pending.
-    package func wake(_ topic: Topic = .first) {
-        for loop in loops where loop.topics[topic.index].claimWake() {
-            loop.remote.post { loop in
-                (loop.resident as? ServerLoop)?.wake(topic)
-            }
-        }
     }
 
     /// Returns when each loop has made a turn, or has ended.
@@ -155,9 +144,9 @@ package final class Server: Sendable {
 
     package var statistics: ServerStatistics {
         var statistics = context.counters.snapshot
-        for topic in loops.flatMap(\.topics) {
-            statistics.parked += topic.parkedCount
-            statistics.streams += topic.streamCount
+        for loop in loops {
+            statistics.parked += loop.waiting.parked
+            statistics.streams += loop.waiting.streams
         }
         return statistics
     }

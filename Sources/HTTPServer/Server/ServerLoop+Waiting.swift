@@ -2,7 +2,6 @@
 
 import Determinism
 import Reactor
-import Synchronization
 
 /// Parked requests and streams, which wait until their topic is woken.
 extension ServerLoop {
@@ -10,19 +9,26 @@ extension ServerLoop {
     ///
     /// Call this before the first look: a change after that look then wakes the session.
     func wait(_ session: Session, on topic: Topic, isStream: Bool) {
-        waiting[topic.index][session.id] = session
-        topics[topic.index].count(1, isStream: isStream)
+        waiters(for: topic).add(session)
+        waitCounts.add(1, isStream: isStream)
         if isStream { setHeartbeat() }
     }
 
     func stopWaiting(_ session: Session, on topic: Topic, isStream: Bool) {
-        guard waiting[topic.index].removeValue(forKey: session.id) != nil else { return }
-        topics[topic.index].count(-1, isStream: isStream)
+        if waiters(for: topic).remove(session) { waitCounts.add(-1, isStream: isStream) }
+    }
+
+    /// The sessions that wait on `topic`; a server has only a few topics.
+    private func waiters(for topic: Topic) -> TopicWaiters {
+        if let known = waiting.first(where: { $0.topic === topic }) { return known }
+        let waiters = TopicWaiters(topic, on: loop.remote)
+        waiting.append(waiters)
+        return waiters
     }
 
     /// Looks at all sessions that wait on `topic`.
     func wake(_ topic: Topic) {
-        woken[topic.index] = true
+        waiters(for: topic).isWoken = true
         if !isRoundScheduled { continueRound() }
     }
 
@@ -48,17 +54,17 @@ extension ServerLoop {
             guard let session = round.next() else { break }
             session.look(isHeartbeat: round.isHeartbeat)
         }
-        if !round.isEmpty || isHeartbeatDue || woken.contains(true) { scheduleRound() }
+        if !round.isEmpty || isHeartbeatDue || waiting.contains(where: \.isWoken) {
+            scheduleRound()
+        }
     }
 
     private func beginRound() {
-        for index in woken.indices where woken[index] {
-            woken[index] = false
-            topics[index].wakeBegins()
-            for session in waiting[index].values { round.add(session) }
+        for waiters in waiting where waiters.isWoken {
+            for session in waiters.beginRound() { round.add(session) }
         }
         if isHeartbeatDue {
-            for session in waiting.flatMap(\.values) where session.stream != nil {
+            for session in waiting.flatMap(\.sessions.values) where session.stream != nil {
                 round.add(session)
             }
         }
@@ -75,7 +81,7 @@ extension ServerLoop {
             self.isHeartbeatSet = false
             self.isHeartbeatDue = true
             self.scheduleRound()
-            if self.topics.contains(where: { $0.streamCount > 0 }) { self.setHeartbeat() }
+            if self.waitCounts.streams > 0 { self.setHeartbeat() }
         }
     }
 }
@@ -119,52 +125,4 @@ struct WakeQueue {
         session?.isInRound = false
         return session
     }
-}
-
-/// A subject that parked requests and streams wait on; each topic is woken separately.
-package struct Topic: Equatable, Sendable {
-    /// The number of topics of a server.
-    package static let count = 5
-
-    let index: Int
-
-    /// `index` must be below `count`.
-    package init(_ index: Int) {
-        precondition((0..<Self.count).contains(index), "there is no topic \(index)")
-        self.index = index
-    }
-
-    package static let first = Topic(0)
-}
-
-/// The number of sessions of one loop that wait on one topic, for other threads.
-///
-/// A session is counted before its first look, and a change is made before the counts are read. So
-/// either the session sees the change or the other thread sees the session, and the accesses must
-/// not be reordered.
-final class TopicHandle: Sendable {
-    private let parked = Atomic<Int>(0)
-    private let streams = Atomic<Int>(0)
-    private let isWakePosted = Atomic<Bool>(false)
-
-    var parkedCount: Int { parked.load(ordering: .sequentiallyConsistent) }
-
-    var streamCount: Int { streams.load(ordering: .sequentiallyConsistent) }
-
-    func count(_ change: Int, isStream: Bool) {
-        if isStream {
-            streams.add(change, ordering: .sequentiallyConsistent)
-        } else {
-            parked.add(change, ordering: .sequentiallyConsistent)
-        }
-    }
-
-    /// Whether the caller has to wake the loop: sessions wait, and no other thread has woken it.
-    func claimWake() -> Bool {
-        parkedCount + streamCount > 0
-            && !isWakePosted.exchange(true, ordering: .sequentiallyConsistent)
-    }
-
-    /// Call this before the loop looks, so that later changes wake it again.
-    func wakeBegins() { isWakePosted.store(false, ordering: .sequentiallyConsistent) }
 }

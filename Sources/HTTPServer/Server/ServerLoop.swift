@@ -29,13 +29,11 @@ final class ServerLoop {
     private var levelSeen: Instant?
     private var isDebugging = false
 
-    let topics: [TopicHandle]
-    /// Sessions with a parked request or a stream, by the index of their topic.
-    var waiting = [[SessionID: Session]](repeating: [:], count: Topic.count)
+    let waitCounts: WaitCounts
+    /// Sessions with a parked request or a stream, by topic.
+    var waiting: [TopicWaiters] = []
     var round = WakeQueue()
     var isRoundScheduled = false
-    /// Whether the next round is for the topic with that index.
-    var woken = [Bool](repeating: false, count: Topic.count)
     var isHeartbeatDue = false
     var isHeartbeatSet = false
     var handshakes = HandshakeQueue()
@@ -55,10 +53,10 @@ final class ServerLoop {
     /// Most bytes read from a socket in one turn.
     private static let readBytes = 64 * 1024
 
-    init(_ loop: EventLoop, context: ServerContext, topics: [TopicHandle]) {
+    init(_ loop: EventLoop, context: ServerContext, waitCounts: WaitCounts) {
         self.loop = loop
         self.context = context
-        self.topics = topics
+        self.waitCounts = waitCounts
         counters = context.counters
         admissionVersion = context.router.admissionVersion
         requestCounter = RequestCounter(routes: context.router.routeNames.count)

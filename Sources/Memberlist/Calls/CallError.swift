@@ -49,7 +49,7 @@ public enum CallError: Error, Sendable, Hashable {
 
 extension CallError {
     /// Bytes of the text in `failed`.
-    static let wordsLimit = 4_096
+    static let messageLimit = 4_096
 
     init(_ failure: CallFailure, member: String) {
         self =
@@ -67,7 +67,7 @@ extension CallError {
     }
 
     /// Returns `nil` for the status `ok`.
-    package init?(_ status: LaneStatus, _ words: [UInt8]) {
+    package init?(_ status: LaneStatus, _ message: [UInt8]) {
         switch status {
         case .ok: return nil
         case .busy: self = .busy
@@ -75,17 +75,17 @@ extension CallError {
         case .deadline: self = .timedOut
         case .cancelled: self = .lost
         case .tooLarge: self = .requestTooLarge
-        default: self = .failed(String(decoding: words.prefix(Self.wordsLimit), as: UTF8.self))
+        default: self = .failed(String(decoding: message.prefix(Self.messageLimit), as: UTF8.self))
         }
     }
 
     /// The reply to the caller of a method that has thrown this error.
-    var status: (LaneStatus, words: [UInt8]) {
+    var status: (LaneStatus, message: [UInt8]) {
         switch self {
         case .busy: (.busy, [])
         case .unknownMethod: (.unknownMethod, [])
         case .tooLarge: (.tooLarge, [])
-        case .failed(let words): (.failed, Array(words.utf8.prefix(Self.wordsLimit)))
+        case .failed(let message): (.failed, Array(message.utf8.prefix(Self.messageLimit)))
         default: (.failed, [])
         }
     }
@@ -108,7 +108,7 @@ extension CallError: CustomStringConvertible {
         case .timedOut: "no reply in time; the call may have been carried out"
         case .lost: "the member has lost the call, which may have been carried out"
         case .failed(""): "the method failed without a reason"
-        case .failed(let words): "the method failed: \(PrintableText.escaping(words))"
+        case .failed(let message): "the method failed: \(PrintableText.escaping(message))"
         case .tooLarge(let limit): "the body is larger than \(limit) bytes"
         case .notWanted: "the other side does not want the rest of the body"
         case .cancelled: "the task that waited for the reply was cancelled"

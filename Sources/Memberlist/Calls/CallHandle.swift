@@ -111,22 +111,12 @@ package struct CallOrder: Sendable {
 }
 
 extension CallOrder {
-    /// The result of a call whose reply was collected.
-    package enum Outcome: Equatable, Sendable {
-        case replied(LaneStatus, [UInt8])
-        case ended(CallFailure)
-        /// The reply exceeds the limit. The call was carried out.
-        case replyTooLarge
-        /// The task was cancelled, and with it the call.
-        case cancelled
-    }
-
     /// Makes the call with `start`, and waits for the whole reply of at most `limit` bytes.
     package func reply(
         atMost limit: Int,
         by start: @Sendable (CallOrder, @escaping CallListener) -> CallHandle
-    ) async -> Outcome {
-        guard !Task.isCancelled else { return .cancelled }
+    ) async throws(CallError) -> [UInt8] {
+        guard !Task.isCancelled else { throw .cancelled }
         let (events, continuation) = AsyncStream<CallEvent>.makeStream()
         let handle = start(self) { continuation.yield($0) }
         var (status, reply) = (LaneStatus.ok, BodyCollector(limit: limit))
@@ -142,16 +132,18 @@ extension CallOrder {
                 handle.perform(.consume(piece.count))
                 isComplete = isLast
             case .taken, .stopped: continue
-            case .ended(let failure): return .ended(failure)
+            case .ended(let failure): throw CallError(failure, member: member)
             }
             if reply.isTooLarge {
                 handle.perform(.cancel(.tooLarge))
-                return .replyTooLarge
+                throw .tooLarge(limit: limit)
             }
-            if isComplete { return .replied(status, reply.bytes) }
+            guard isComplete else { continue }
+            if let error = CallError(status, reply.bytes) { throw error }
+            return reply.bytes
         }
         handle.perform(.cancel(.cancelled))
-        return .cancelled
+        throw .cancelled
     }
 }
 

@@ -120,11 +120,13 @@ final class NodeCalls {
                 call.handle.perform(.reply(.busy, body: [], isStreamed: false))
                 return CallObserver { _ in }
             }
-            if let method = node.methods[call.method] ?? node.settings.calls {
+            if let method = node.methods[call.method] ?? node.delegate?.method(named: call.method) {
                 return CallObserver(method(call))
             }
-            let words = "this node has no method \(call.method)"
-            call.handle.perform(.reply(.unknownMethod, body: Array(words.utf8), isStreamed: false))
+            let message = "this node has no method \(call.method)"
+            call.handle.perform(
+                .reply(.unknownMethod, body: Array(message.utf8), isStreamed: false)
+            )
         }
         return CallObserver { _ in }
     }
@@ -152,14 +154,12 @@ final class MethodTable: Sendable {
     static let handledLimit = 1_024
 
     private struct State {
-        var methods: [String: CallMethod]
+        var methods: [String: CallMethod] = [:]
         var isClosed = false
     }
 
-    private let state: Mutex<State>
+    private let state = Mutex(State())
     private let handled = Atomic(0)
-
-    init(_ methods: [String: CallMethod]) { state = Mutex(State(methods: methods)) }
 
     subscript(name: String) -> CallMethod? { state.withLock { $0.methods[name] } }
 
@@ -180,14 +180,14 @@ final class MethodTable: Sendable {
     /// Removes every method, because the node has shut down.
     func close() {
         let methods = state.withLock { state in
-            defer { state = State(methods: [:], isClosed: true) }
+            defer { state = State(isClosed: true) }
             return state.methods
         }
         // A handler may use this table in its `deinit`, so it is released without the lock.
         withExtendedLifetime(methods) {}
     }
 
-    /// Reserves a place for one more handler; returns `false` if too many run.
+    /// Counts one more handler; returns `false` if too many run.
     func beginHandling() -> Bool {
         guard handled.add(1, ordering: .relaxed).newValue > Self.handledLimit else { return true }
         endHandling()

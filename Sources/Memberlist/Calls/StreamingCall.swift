@@ -141,21 +141,12 @@ final class ServerCall: Sendable {
     }
 }
 
-extension NodeSettings {
+extension IncomingCall {
     /// Returns the reply to a call, or throws the reason why it has no reply.
-    package typealias CallHandler = @Sendable (CallRequest) async throws(CallError) -> [UInt8]
+    package typealias Handler = @Sendable (CallRequest) async throws(CallError) -> [UInt8]
 
-    /// Serves a method from the start.
-    package mutating func serve(_ method: String, _ handler: @escaping CallHandler) {
-        methods[method] = Self.method(handler)
-    }
-
-    /// Serves every method without a handler of its own from the start.
-    package mutating func serveOthers(_ handler: @escaping CallHandler) {
-        calls = Self.method(handler)
-    }
-
-    private static func method(_ handler: @escaping CallHandler) -> CallMethod {
-        { call in ServerCall.start(call) { $1.reply(try await handler($0)) } }
+    /// Replies with the result of `handler`, which runs in a task of its own.
+    package func reply(with handler: @escaping Handler) -> CallListener {
+        ServerCall.start(self) { $1.reply(try await handler($0)) }
     }
 }

@@ -14,43 +14,20 @@ extension Node {
     ///
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {
-        await withCheckedContinuation { continuation in
-            finishCalls(within: limit) { continuation.resume() }
-        }
-    }
-
-    /// Calls `completion` once, on the node's thread; it must not block.
-    package func finishCalls(within limit: Duration, completion: @escaping @Sendable () -> Void) {
-        let answer = Promise(ifNodeEnds: ()) { completion() }
-        post { $0.finishCalls(within: limit, answer) }
-    }
-}
-
-extension NodeLoop {
-    /// The time between two looks at the calls that are under way.
-    private static let lookInterval = Duration.milliseconds(5)
-
-    fileprivate func finishCalls(within limit: Duration, _ answer: Promise<Void>) {
-        published.readiness.isLeaving = true
-        calls.refusesCalls = true
-        wait(for: UnfinishedCalls(calls.underWay), until: loop.now + limit, answer)
-    }
-
-    private func wait(
-        for unfinished: UnfinishedCalls,
-        until deadline: Instant,
-        _ answer: Promise<Void>
-    ) {
-        var unfinished = unfinished
-        guard !unfinished.haveEnded(), loop.now < deadline else { return answer.fulfil(()) }
-        loop.schedule(at: loop.now + Self.lookInterval) { [weak self] in
-            self?.wait(for: unfinished, until: deadline, answer)
+        await answer(ifStopped: ()) { node, answer in
+            node.readiness.isLeaving = true
+            node.calls.refusesCalls = true
+            UnfinishedCalls(node.calls.underWay)
+                .wait(on: node.loop, until: node.loop.now + limit, answer)
         }
     }
 }
 
 /// The calls that were under way when the node was asked to leave.
 private struct UnfinishedCalls {
+    /// The time between two checks of the calls.
+    private static let interval = Duration.milliseconds(5)
+
     private var calls: [CallEndpoint]
     /// The lanes of the callers among them.
     private let lanes: [PeerLane]
@@ -63,8 +40,17 @@ private struct UnfinishedCalls {
         lanes = calls.compactMap(\.callersLane)
     }
 
+    /// Fulfils `answer` when the calls have ended, or at `deadline`.
+    func wait(on loop: EventLoop, until deadline: Instant, _ answer: Promise<Void>) {
+        var rest = self
+        guard !rest.haveEnded(), loop.now < deadline else { return answer.fulfil(()) }
+        loop.schedule(at: loop.now + Self.interval) { [unowned loop] in
+            rest.wait(on: loop, until: deadline, answer)
+        }
+    }
+
     /// Whether every call has ended, and every caller has the reply.
-    mutating func haveEnded() -> Bool {
+    private mutating func haveEnded() -> Bool {
         calls.removeAll(where: \.isEnded)
         guard calls.isEmpty else { return false }
         let lastFrames = self.lastFrames ?? lanes.map(\.lane.lastNumber)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
 import JSONText
 import Membership
 import Reactor
@@ -23,7 +22,7 @@ extension Node {
                 allFailed: "the task that waited for the answer was cancelled"
             )
         ) { answer in
-            post { $0.join(addresses, JoinAttempt { answer.fulfil($0.report) }) }
+            post { $0.joins.join(addresses, JoinAttempt { answer.fulfil($0.report) }) }
         }
     }
 
@@ -39,46 +38,18 @@ extension Node {
 
     /// Joins through `addresses`, and reports on each after `timeout` at the latest.
     ///
-    /// What is under way then goes on.
-    ///
-    /// Calls `completion` once, on the node's thread, with `nil` if the node has shut down; it must
-    /// not block.
-    package func join(
-        _ addresses: [String],
-        timeout: Duration,
-        completion: @escaping @Sendable ([JoinOutcome]?) -> Void
-    ) {
+    /// What is under way then goes on. Returns `nil` if the node has shut down.
+    package func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]? {
         var seen: Set<String> = []
         let addresses = addresses.filter { seen.insert($0).inserted }
-        let answer = Promise(ifNodeEnds: nil, completion)
-        post { $0.join(addresses, timeout: timeout, answer) }
+        return await answer(ifStopped: nil) { $0.joins.join(addresses, timeout: timeout, $1) }
     }
 
     /// Ends the search for a dead member, so that the node does not dial it any more.
     ///
-    /// `NodeSettings.news` receives `abandoned`, by which the journal learns it.
+    /// The delegate receives `abandoned`, by which the journal learns it.
     package func abandon(_ name: String) {
         post { $0.run($0.participant.abandon(MemberName(name))) }
-    }
-}
-
-extension NodeLoop {
-    fileprivate func join(
-        _ addresses: [String],
-        timeout: Duration,
-        _ answer: Promise<[JoinOutcome]?>
-    ) {
-        let report = { [weak self] (attempt: JoinAttempt) in
-            if attempt.report.contacted > 0 { self?.markJoined() }
-            answer.fulfil(attempt.outcomes(of: addresses))
-        }
-        var timer: TimerID?
-        let attempt = JoinAttempt { [weak self] attempt in
-            if let timer { self?.loop.cancel(timer) }
-            report(attempt)
-        }
-        timer = loop.schedule(at: loop.now + timeout) { report(attempt) }
-        join(addresses, attempt)
     }
 }
 
@@ -191,7 +162,7 @@ final class JoinAttempt {
     }
 
     /// Returns the present result for each address.
-    fileprivate func outcomes(of addresses: [String]) -> [JoinOutcome] {
+    func outcomes(of addresses: [String]) -> [JoinOutcome] {
         addresses.map { address in
             JoinOutcome(
                 address: address,

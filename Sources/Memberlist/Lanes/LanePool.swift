@@ -44,7 +44,7 @@ final class LanePool {
         loop = node.loop
         isOn = node.settings.lanes
         choice = LaneChoice(isOn: isOn)
-        acknowledgesManually = node.settings.acknowledgesMessages && node.settings.news != nil
+        acknowledgesManually = node.delegate?.acknowledgesMessages ?? false
         buffer = .allocate(byteCount: isOn ? Self.bufferBytes : 0, alignment: 16)
     }
 
@@ -124,7 +124,7 @@ final class LanePool {
             settings: settings,
             seed: generator.next(),
             journal: formerPositions[member.name]
-                ?? node.settings.acceptedBefore?(member.name.text),
+                ?? node.delegate?.storedPosition(of: member.name.text),
             at: now
         )
         let peer = PeerLane(
@@ -155,7 +155,7 @@ final class LanePool {
             formerPositions[peer.name] = position
         }
         counts.repeatedFrames += peer.lane.repeatedFrames
-        node.sendByStream(peer.end())
+        node.sender.sendByStream(peer.end())
     }
 
     /// Ends all lanes, and fails what they have not sent.
@@ -229,12 +229,12 @@ final class LanePool {
         counts.messagesReceived += 1
         let name = peer.name.text
         guard acknowledgesManually else {
-            node.deliver(payload, from: nil, by: .lane, sender: name)
+            node.dispatcher.deliver(payload, from: nil, by: .lane, sender: name)
             peer.lane.accept(through: position)
             return
         }
         let acknowledgement = ManualAcknowledgement(position, of: name, on: loop.remote)
-        node.deliver(
+        node.dispatcher.deliver(
             payload,
             from: nil,
             by: .lane,
@@ -319,10 +319,10 @@ extension LanePool {
                 "lane refused",
                 metadata: ["peer": "\(address)", "reason": "\(error.reason)"]
             )
-            let words = "this node refuses the lane: \(error.reason)"
+            let message = "this node refuses the lane: \(error.reason)"
             let framing = node.framing.lanes
             return .reply(
-                LaneConnection.refusal(of: opening, error, words, framing: framing),
+                LaneConnection.refusal(of: opening, error, message, framing: framing),
                 then: {}
             )
         }
@@ -373,7 +373,7 @@ extension LanePool {
         guard let socket else { return }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")
-            if let address = socket.address { node.noteStreamNonsense(from: address) }
+            if let address = socket.address { node.quarantine.noteMalformedStream(from: address) }
         }
         // An inbound connection without a valid record may be a replay: it says nothing of the
         // member, so a recording cannot take the member's lane away.

@@ -3,86 +3,54 @@
 import Determinism
 import Logging
 import Membership
-import Messaging
 import Reactor
-import Serf
 import Wire
 import WireSecurity
 
-/// The sockets and state machines of a node, all on the node's thread.
+/// The thread of a node: its `Participant`, and the parts that carry out what it decides.
 ///
 /// Packets, streams, timers and requests call `Participant`. Its outputs go to `run(_:)`. At the
 /// end of the turn, after `scheduleFlush()`, the node sends its packets in batches, publishes a new
 /// snapshot if the member table has changed, and sets one timer for the next deadline.
+///
+/// Each part keeps its own state private, and reaches the others through an unowned reference to
+/// this object. The parts are lazy only because they need that reference.
 final class NodeLoop {
     let loop: EventLoop
     let settings: NodeSettings
+    let delegate: (any NodeDelegate)?
     let published: Published
     let subscribers: Subscribers
+    let methods: MethodTable
     let logger: Logger
     let startedAt: Instant
-    private(set) var wallClock: WallClockOffset
-
-    let packets: DatagramSocket
-    let acceptor: Acceptor
-    let advertised: Endpoint
-    var zones: LinkZones
-    var keyring: Keyring
-    var framing: Framing
+    private let sockets: NodeSockets
+    private let resolver: Resolver
 
     var participant: Participant
-    /// The ping/pong game, if it is on.
-    var conversation: PingPong?
+    var zones: LinkZones
     var counters = NodeCounters()
     var metrics: NodeMetrics
+    private(set) var wallClock: WallClockOffset
+    private(set) var keyring: Keyring
+    private(set) var framing: Framing
 
-    var outbox = PacketOutbox()
-    /// Whether the message in hand shared its packet with others.
-    var isReadingCompound = false
-
-    /// Streams that the participant has asked for.
-    var outbound: [StreamID: OutboundStream] = [:]
-    var inbound: [ObjectIdentifier: InboundStream] = [:]
-    /// Bytes that all inbound streams hold together.
-    var inboundBytes = 0
-    /// Push/pulls of peers that are being read or answered.
-    var concurrentPushPulls = 0
-    /// The size of the last state that was sent in a push/pull.
-    var localStateBytes = 0
-
-    let resolver: Resolver
-    var joins = PendingJoins()
-    /// Whether a join in the background is under way, or waits to be tried again.
-    var isJoining = false
-
-    var streamSends = StreamSends()
-    /// Created by `begin()`, because it refers to this object.
+    private(set) lazy var packets = PacketTransport(self, socket: sockets.packets)
+    private(set) lazy var inbound = InboundStreams(self, acceptor: sockets.acceptor)
+    private(set) lazy var outbound = OutboundStreams(self)
+    private(set) lazy var quarantine = SourceQuarantine(self)
+    private(set) lazy var mismatches = MismatchLog(self)
+    private(set) lazy var exchange = StateExchange(self)
+    private(set) lazy var joins = Joins(self, resolver: resolver)
+    private(set) lazy var departure = Departure(self)
+    private(set) lazy var requests = ParticipantRequests(self)
+    private(set) lazy var sender = MessageSender(self)
     private(set) lazy var lanes = LanePool(self)
     private(set) lazy var calls = NodeCalls(self)
-    let methods: MethodTable
-
-    private var lastRequest: UInt64 = 0
-    var updates = PendingRequests<Result<Void, UpdateError>>()
-    var broadcasts = PendingRequests<Result<BroadcastOutcome, BroadcastError>>()
-    var pings: [RequestID: Promise<Result<Duration, PingError>>] = [:]
-    var waitingForLeave: [Promise<Result<Void, LeaveError>>] = []
-    var serfClock = LamportClock()
-    /// What the node says as a member of a Serf cluster; `nil` if it is none.
-    var serf: SerfParticipant?
-    var nameVote: NameVote?
-    /// Whether Serf's intent to leave is being gossiped; the leave itself follows.
-    var isAnnouncingLeave = false
-    /// How long that may take.
-    var intentTimeout = Duration.zero
-
-    var conflictsReportedAt: [MemberName: Instant] = [:]
-    var logLimiter = LogRateLimiter()
-    var quarantine = QuarantinePolicy()
-    var senders = SenderIndex()
-    /// Members that do not answer, and what packets say of them.
-    var silence = SilentMembers()
-    var unreadable = UnreadablePackets()
-    var mergePeer: MergePeer?
+    private(set) lazy var serf = SerfDriver(self)
+    private(set) lazy var evidence = EvidenceCollector(self)
+    private(set) lazy var dispatcher = EventDispatcher(self)
+    private(set) lazy var pingPong = delegate?.pingPong.map { PingPongDriver(self, $0) }
 
     private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
@@ -90,8 +58,10 @@ final class NodeLoop {
     private var versionBase: UInt64
 
     init(
-        loop: EventLoop,
+        of node: Node,
+        on loop: EventLoop,
         settings: NodeSettings,
+        delegate: (any NodeDelegate)?,
         keyring: Keyring,
         resolver: Resolver,
         sockets: NodeSockets,
@@ -102,9 +72,9 @@ final class NodeLoop {
         self.resolver = resolver
         self.logger = logger
         self.keyring = keyring
-        published = Published(localName: settings.name)
-        subscribers = Subscribers(bufferLimit: settings.handoffQueueDepth)
-        methods = MethodTable(settings.methods)
+        self.delegate = delegate
+        self.sockets = sockets
+        (published, subscribers, methods) = (node.published, node.subscribers, node.methods)
         metrics = NodeMetrics(settings)
         startedAt = loop.now
         wallClock = WallClockOffset(
@@ -112,15 +82,12 @@ final class NodeLoop {
             wallMicroseconds: WallClock.microseconds
         )
         versionBase = UInt64(max(0, WallClock.microseconds))
-        packets = sockets.packets
-        acceptor = sockets.acceptor
-        advertised = sockets.advertised
         zones = LinkZones(bound: sockets.packets.address)
         var membership = settings.membershipSettings
         membership.bindPort = sockets.packets.address.port
         framing = Framing(settings, keyring, protocolVersion: membership.protocolVersion)
         membership.reportsProbes = true
-        membership.reportsEvidence = settings.news != nil
+        membership.reportsEvidence = delegate != nil
         if settings.speaksSerf { membership.leastRetransmitDigits = 3 }
         membership.packetOverhead = framing.packetEncoder.overhead
         participant = Participant(
@@ -132,61 +99,90 @@ final class NodeLoop {
             at: loop.now
         )
         participant.hooks = ParticipantHooks(settings.hooks, clock: wallClock)
-        conversation = settings.pingPong.map { game in
-            let settings = ConversationSettings(interval: game.interval, answers: game.answers)
-            return PingPong(settings: settings, at: loop.now)
-        }
-        // Swift's runtime builds the type of a dictionary's memory when it is first needed. Later,
-        // that would load pages of the program that an idle node does without.
-        inbound.reserveCapacity(1)
+    }
+
+    var boundAddress: SocketAddress { sockets.packets.address }
+    var advertised: Endpoint { sockets.advertised }
+
+    /// Refuses a stream with more members than the member table can hold.
+    var streamLimits: StreamLimits {
+        var limits = StreamLimits()
+        limits.members = participant.settings.maximumMembers
+        return limits
     }
 
     /// Announces the node, listens on its sockets, and starts to join.
     func begin() throws(Errno) {
         logKeys()
-        warnOfBridge()
-        startSerf()
+        sockets.warnOfBridge(settings, in: logger)
+        serf.begin()
         run(participant.start(at: loop.now))
-        conversation?.start(at: loop.now)
-        try loop.register(packets.number, for: .read, handler: PacketReader(self))
-        try acceptor.begin(for: self)
+        pingPong?.begin()
+        try packets.begin()
+        try inbound.begin()
         publishIfChanged()
         scheduleFlush()
-        if !settings.join.isEmpty { joinInBackground(settings.join) }
-        recallFormerMembers()
-        scheduleRejoin()
+        joins.begin()
         publishMetricsPeriodically()
         publishActivityPeriodically()
         checkQueuesPeriodically()
     }
 
-    /// Closes everything and ends the thread, without a word to the peers (protocol §14).
+    /// Closes everything and ends the thread, without telling the peers (protocol §14).
     func shutDown() {
-        for stream in Array(outbound.values) { stream.abandon(.stopped) }
-        for stream in Array(inbound.values) { stream.close() }
-        abandonStreamSends()
+        outbound.shutDown()
+        inbound.shutDown()
+        sender.streams.shutDown()
         calls.shutDown()
         methods.close()
         lanes.shutDown()
-        for stream in Array(joins.streams.keys) { joinStreamEnded(stream, .failure(.stopped)) }
-        acceptor.close(on: loop)
-        loop.deregister(packets.number)
-        for answer in waitingForLeave { answer.fulfil(.failure(.stopped)) }
-        // A promise that is dropped says that the node has ended.
-        updates = PendingRequests()
-        broadcasts = PendingRequests()
-        pings = [:]
+        joins.shutDown()
+        packets.shutDown()
+        departure.end(with: .failure(.stopped))
+        requests.shutDown()
+        serf.shutDown()
         subscribers.finish()
-        resolver.stop()
         loop.stop()
         // Requests that are still in the mailbox find no node, and drop their promises.
         loop.resident = nil
     }
 
-    /// The ID of a new request to the participant.
-    func nextRequest() -> RequestID {
-        lastRequest += 1
-        return RequestID(rawValue: lastRequest)
+    /// Carries out the outputs of `Participant`; the only switch over `Output`.
+    func run(_ outputs: [Output]) {
+        guard !outputs.isEmpty else { return }
+        for output in outputs {
+            switch output {
+            case .sendPacket(let payload, let endpoint, let checksum):
+                Compound.forEachType(in: payload) { counters.messages.add(.sent, .packet, $0) }
+                let packet = framing.packetEncoder.encode(payload, checksum: checksum)
+                packets.queue(packet, to: endpoint)
+            case .openStream(let id, let endpoint, let purpose):
+                outbound.open(id, to: endpoint, purpose)
+            case .deliver(let payload, let source):
+                counters[.userPacketsReceived] += 1
+                dispatcher.deliver(payload, from: source, by: .packet)
+            case .report(let change): dispatcher.report(change)
+            case .finished(.leave):
+                publishIfChanged()
+                departure.end(with: .success(()))
+            case .finished(.updateMetadata(let request)):
+                publishIfChanged()
+                requests.updateEnded(request)
+            case .finished(.broadcast(let request)): requests.broadcastEnded(request, .sent)
+            case .broadcastEnded(let request, let ending): requests.broadcastEnded(request, ending)
+            case .pingEnded(let request, let answer): requests.pingEnded(request, answer)
+            case .probed(let report): dispatcher.probeEnded(report)
+            case .observed(let observation): evidence.observe(observation)
+            }
+        }
+        scheduleFlush()
+    }
+
+    /// Every other member that is alive or suspect, sorted by name.
+    func otherMembers() -> [Membership.Member] {
+        participant.members
+            .filter { ($0.state == .alive || $0.state == .suspect) && $0.name != participant.name }
+            .sorted { $0.name < $1.name }
     }
 
     /// Reads the participant where it lies.
@@ -203,7 +199,7 @@ final class NodeLoop {
         loop.atEndOfTurn { [self] in
             isFlushScheduled = false
             lanes.flush()
-            flushPackets()
+            packets.flush()
             publishIfChanged()
             metrics.healthScore(is: inspect { $0.healthScore })
             arm()
@@ -216,7 +212,7 @@ final class NodeLoop {
             member,
             clock: wallClock,
             address: zones.text(of: member.endpoint),
-            hasLeft: hasLeft(member)
+            hasLeft: serf.hasLeft(member)
         )
     }
 
@@ -247,15 +243,26 @@ final class NodeLoop {
                 members: members
             )
         )
-        rejoinIfIsolated()
+        delegate?.didPublish()
+        joins.rejoinIfIsolated()
+    }
+
+    /// The published readiness; the delegate hears of each change.
+    var readiness: Node.Readiness {
+        get { published.readiness }
+        set {
+            guard newValue != published.readiness else { return }
+            published.readiness = newValue
+            delegate?.didPublish()
+        }
     }
 
     /// Sets the timer for the earliest deadline of the state machines.
     private func arm() {
         let next = min(
             inspect { $0.nextDeadline } ?? .distantFuture,
-            conversation?.nextDeadline ?? .distantFuture,
-            serf?.nextDeadline ?? .distantFuture
+            pingPong?.nextDeadline ?? .distantFuture,
+            serf.nextDeadline ?? .distantFuture
         )
         guard next < .distantFuture else { return }
         if let armed = armedDeadline {
@@ -272,17 +279,75 @@ final class NodeLoop {
         let now = loop.now
         // A process that was stopped for a while reads its packets first: the ack or the refutation
         // that a deadline waits for may be among them.
-        receivePackets()
+        packets.receive()
         // A ping over a stream ends together with its probe, which wants to know how far it came.
-        if !outbound.isEmpty { for stream in Array(outbound.values) { stream.expire(at: now) } }
+        outbound.expire(at: now)
         let begun = MonotonicClock.now
         let rounds = participant.statistics.gossipRounds
         run(participant.advance(to: now))
         if participant.statistics.gossipRounds != rounds {
             metrics.gossipEnded(MonotonicClock.now - begun)
         }
-        if let outputs = conversation?.advance(to: now) { converse(outputs) }
-        if let outputs = serf?.advance(to: now) { run(outputs) }
+        pingPong?.advance(to: now)
+        serf.advance(to: now)
         scheduleFlush()
     }
+
+    // MARK: Keys
+
+    /// Changes the keyring.
+    ///
+    /// The node frames everything that it sends from now on with the new one.
+    func changeKeys(_ change: KeyChange, _ key: [UInt8]) -> Result<Void, KeyError> {
+        var changed = keyring
+        do throws(KeyringError) {
+            switch change {
+            case .add: try changed.add(key)
+            case .use: try changed.use(key)
+            case .remove: try changed.remove(key)
+            }
+        } catch {
+            return .failure(KeyError(error))
+        }
+        let changedFraming = Framing(
+            settings,
+            changed,
+            protocolVersion: participant.settings.protocolVersion
+        )
+        // Encryption takes room in every packet, so the first key may leave too little.
+        let shortage = participant.packetShortage(overhead: changedFraming.packetEncoder.overhead)
+        guard shortage <= 0 else {
+            let (bytes, least) = (settings.udpBufferSize, settings.udpBufferSize + shortage)
+            return .failure(.packetsTooSmall(bytes: bytes, least: least))
+        }
+        let former = framing.laneKeys
+        keyring = changed
+        framing = changedFraming
+        lanes.keysChanged(from: former)
+        run(participant.setPacketOverhead(framing.packetEncoder.overhead))
+        quarantine.releaseAll()
+        logger.info(
+            "keys changed",
+            metadata: ["change": "\(change)", "key": "\(KeyID.of(key))", "keys": "\(keyIDs)"]
+        )
+        return .success(())
+    }
+
+    /// Logs the IDs of the keys; without a key, warns if the advertised address is public, as
+    /// memberlist does (protocol §14).
+    private func logKeys() {
+        guard !keyring.isEmpty else {
+            guard let address = advertised.socketAddress, !AdvertisedAddress.isPrivate(address)
+            else { return }
+            logger.warning(
+                "gossip is not encrypted, and the advertised address is public",
+                metadata: ["address": "\(address)"]
+            )
+            return
+        }
+        logger.info("gossip is encrypted", metadata: ["keys": "\(keyIDs)"])
+    }
+
+    /// The key that encrypts first.
+    private var keyIDs: String { keyring.keyIDs.joined(separator: ",") }
 }

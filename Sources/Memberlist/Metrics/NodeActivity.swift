@@ -37,7 +37,7 @@ package struct NodeActivity: Sendable, Equatable {
 }
 
 extension NodeLoop {
-    /// Runs the activity hooks every 10 s.
+    /// Tells the delegate the activity every 10 s.
     func publishActivityPeriodically() {
         loop.schedule(at: loop.now + NodeActivity.interval) { [weak self] in
             guard let self else { return }
@@ -47,10 +47,7 @@ extension NodeLoop {
     }
 
     func publishActivity() {
-        let hooks = published.activityHooks
-        guard !hooks.isEmpty else { return }
-        let activity = activity
-        for hook in hooks { hook(activity) }
+        delegate?.didMeasure(activity)
     }
 
     private var activity: NodeActivity {
@@ -61,7 +58,7 @@ extension NodeLoop {
             atUnixMilliseconds: wallClock.unixMilliseconds(at: loop.now),
             uptime: loop.now - startedAt,
             messagesSent: counters[.messagesSent],
-            losses: counters.losses + UInt64(clamping: broadcasts) + UInt64(packets.overruns),
+            losses: counters.losses + UInt64(clamping: broadcasts) + packets.overruns,
             roundTrips: metrics.takeRoundTrips()
         )
     }

@@ -174,8 +174,8 @@ struct DropMetrics {
 
     /// Reports the growth of the counters since the last call.
     mutating func publish(_ node: NodeLoop) {
-        packetSources.record(node.quarantine.packets.quarantined(at: node.loop.now))
-        streamSources.record(node.quarantine.streams.quarantined(at: node.loop.now))
+        packetSources.record(node.quarantine.packetSources)
+        streamSources.record(node.quarantine.streamSources)
         for (reason, value) in node.drops { publish(reason, value) }
     }
 

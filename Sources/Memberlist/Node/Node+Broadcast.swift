@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
 import Membership
-import Reactor
-import Wire
 
 /// Gossips a message to the cluster (protocol §12.3).
 extension Node {
@@ -36,98 +33,20 @@ extension Node {
         name: String? = nil,
         timeout: Duration = .seconds(10)
     ) async throws(BroadcastError) -> BroadcastOutcome {
-        try await request { $0.broadcast(payload, name: name, timeout: timeout, $1) }
+        try await request { $0.requests.broadcast(payload, name: name, timeout: timeout, $1) }
     }
 
     /// Queues `payload` once for each member with lanes, and in packets for some of the others.
     ///
-    /// Calls `completion` once, on the node's thread, with the number of members that may receive
-    /// it; it must not block. If that number is 0, nothing is queued, and neither if `claim` was
-    /// taken before.
+    /// Returns the number of members that may receive it. If that number is 0, nothing is queued,
+    /// and neither if `claim` was taken before.
     package func broadcastToAll(
         _ payload: [UInt8],
-        claim: RequestClaim,
-        completion: @escaping @Sendable (Result<Int, BroadcastError>) -> Void
-    ) {
-        let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        post { node in
-            answer.fulfil(claim.take() ? node.broadcastToAll(payload) : .failure(.cancelled))
-        }
-    }
-}
-
-extension NodeLoop {
-    func broadcast(
-        _ payload: [UInt8],
-        name: String?,
-        timeout: Duration,
-        _ answer: Promise<Result<BroadcastOutcome, BroadcastError>>
-    ) {
-        let request = nextRequest()
-        do throws(BroadcastRefusal) {
-            let name = name.map { MemberName($0) }
-            let outputs = try participant.broadcast(payload, name: name, for: request)
-            let timer = loop.schedule(at: loop.now + timeout) { [weak self] in
-                guard let self else { return }
-                broadcasts.remove(request, on: loop)?.fulfil(.failure(.timedOut))
-            }
-            broadcasts.add(request, answer, timer: timer)
-            run(outputs)
-        } catch {
-            answer.fulfil(BroadcastError(error).map { .failure($0) } ?? .success(.nobodyElse))
-        }
-        scheduleFlush()
-    }
-
-    /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
-    ///
-    /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
-    /// them, members without lanes get packets of their own: as many as gossip would send.
-    fileprivate func broadcastToAll(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
-        let others = otherMembers()
-        let byLane = others.filter { lanes.hasLanes($0) }
-        guard !byLane.isEmpty else { return queueBroadcast(payload) }
-        let limit = inspect { $0.broadcastLimit }
-        guard payload.count <= limit else { return .failure(.payloadTooLarge(limit: limit)) }
-        var isQueued = byLane.allSatisfy { lanes.hasRoom(payload.count, for: $0.name) }
-        if isQueued {
-            var order = SendOrder(to: .named(byLane.map(\.name.text)), payload: payload)
-            order.timeout = Self.broadcastTimeout
-            // A refusal comes before `send` returns.
-            send(order) { if case .failure = $0 { isQueued = false } }
-        }
-        guard isQueued else { return .failure(.queueFull(limit: StreamSends.waitingLimit)) }
-        let byPacket = others.filter { !lanes.hasLanes($0) }.shuffled()
-            .prefix(inspect { $0.transmitLimit }).map(\.name.text)
-        if !byPacket.isEmpty {
-            send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) { _ in }
-        }
-        return .success(others.count)
-    }
-
-    /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
-    private static let broadcastTimeout = Duration.seconds(60)
-
-    /// Queues a broadcast for gossip, without an answer at its end.
-    ///
-    /// - Returns: the number of members that may receive it.
-    func queueBroadcast(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
-        defer { scheduleFlush() }
-        do throws(BroadcastRefusal) {
-            run(try participant.broadcast(payload, for: nextRequest()))
-            return .success(otherMembers().count)
-        } catch {
-            return BroadcastError(error).map { .failure($0) } ?? .success(0)
-        }
-    }
-
-    func broadcastEnded(_ request: RequestID, _ ending: BroadcastEnding) {
-        guard let answer = broadcasts.remove(request, on: loop) else { return }
-        switch ending {
-        case .sent: answer.fulfil(.success(.told))
-        case .replaced: answer.fulfil(.success(.replaced))
-        case .tooLong:
-            answer.fulfil(.failure(.payloadTooLarge(limit: participant.broadcastLimit)))
+        claim: RequestClaim
+    ) async -> Result<Int, BroadcastError> {
+        await answer(ifStopped: .failure(.stopped)) { node, answer in
+            guard claim.take() else { return answer.fulfil(.failure(.cancelled)) }
+            answer.fulfil(node.sender.broadcastToAll(payload))
         }
     }
 }
@@ -160,7 +79,7 @@ public enum BroadcastError: Error, Sendable, Equatable {
     case stopped
 
     /// Returns `nil` if there is no other member, which is no error.
-    fileprivate init?(_ refusal: BroadcastRefusal) {
+    init?(_ refusal: BroadcastRefusal) {
         switch refusal {
         case .payloadTooLong(_, let limit): self = .payloadTooLarge(limit: limit)
         case .queueFull(let limit): self = .queueFull(limit: limit)

@@ -36,14 +36,7 @@ extension Node {
         replyLimit: Int = 1 << 20
     ) async throws(CallError) -> [UInt8] {
         let order = CallOrder(member, method, body: body, timeout: timeout)
-        switch await order.reply(atMost: replyLimit, by: self.call) {
-        case .replied(let status, let reply):
-            if let error = CallError(status, reply) { throw error }
-            return reply
-        case .ended(let failure): throw CallError(failure, member: member)
-        case .replyTooLarge: throw .tooLarge(limit: replyLimit)
-        case .cancelled: throw .cancelled
-        }
+        return try await order.reply(atMost: replyLimit, by: self.call)
     }
 
     /// Calls a method of a member with a body, a reply, or both, of any length.

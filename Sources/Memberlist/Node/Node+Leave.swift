@@ -4,7 +4,6 @@ import Determinism
 import Logging
 import Membership
 import Reactor
-import Serf
 import Wire
 
 /// Leaves the cluster gracefully (protocol §14).
@@ -15,74 +14,65 @@ extension Node {
     /// node by its name, they are told nothing, because they would believe that one gone. A second
     /// leave is allowed. Cancelling the task ends the wait, not the leave.
     public func leave(timeout: Duration = .seconds(10)) async throws(LeaveError) {
-        try await request { $0.leave(timeout: timeout, $1) }
-    }
-
-    /// Leaves the cluster.
-    ///
-    /// Calls `completion` once, on the node's thread; it must not block.
-    package func leave(
-        timeout: Duration,
-        completion: @escaping @Sendable (Result<Void, LeaveError>) -> Void
-    ) {
-        let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        post { $0.leave(timeout: timeout, answer) }
+        try await request { $0.departure.leave(timeout: timeout, $1) }
     }
 }
 
-extension NodeLoop {
-    fileprivate func leave(timeout: Duration, _ answer: Promise<Result<Void, LeaveError>>) {
-        waitingForLeave.append(answer)
-        loop.schedule(at: loop.now + timeout) { answer.fulfil(.failure(.timedOut)) }
-        published.readiness.isLeaving = true
-        if let namesake = participant.namesake, !participant.isLeaving {
-            logger.warning(
+/// Carries out a leave on the node's thread.
+final class Departure {
+    private unowned let node: NodeLoop
+    private var waiting: [Promise<Result<Void, LeaveError>>] = []
+    /// Whether Serf's intent to leave is being gossiped; the leave itself follows.
+    private var isAnnouncingLeave = false
+
+    init(_ node: NodeLoop) { self.node = node }
+
+    func leave(timeout: Duration, _ answer: Promise<Result<Void, LeaveError>>) {
+        waiting.append(answer)
+        node.loop.schedule(at: node.loop.now + timeout) { answer.fulfil(.failure(.timedOut)) }
+        node.readiness.isLeaving = true
+        if let namesake = node.participant.namesake, !node.participant.isLeaving {
+            node.logger.warning(
                 "another node is known by this name, so the members are not told of this leave",
-                metadata: ["name": "\(participant.name)", "other": "\(namesake.text)"]
+                metadata: ["name": "\(node.participant.name)", "other": "\(namesake.text)"]
             )
             gossipLeave()
-        } else if settings.announcesLeaveToSerf, !participant.isLeaving {
+        } else if node.settings.announcesLeaveToSerf, !node.participant.isLeaving {
             guard !isAnnouncingLeave else { return }
             isAnnouncingLeave = true
             // The other half of the time is for the leave itself.
-            intentTimeout = timeout / 2
-            announceLeaveToSerf()
+            announceLeaveToSerf(within: timeout / 2)
         } else {
             gossipLeave()
         }
     }
 
     private func gossipLeave() {
-        run(participant.leave(at: loop.now))
-        scheduleFlush()
+        node.run(node.participant.leave(at: node.loop.now))
+        node.run(node.participant.sendLeaveDirectly())
+        node.scheduleFlush()
     }
 
-    func leaveEnded() {
-        let waiting = waitingForLeave
-        waitingForLeave = []
-        for answer in waiting { answer.fulfil(.success(())) }
+    /// Answers all who wait for the leave.
+    func end(with result: Result<Void, LeaveError>) {
+        let answers = waiting
+        waiting = []
+        for answer in answers { answer.fulfil(result) }
     }
 
     /// Gossips Serf's intent to leave, then leaves (protocol §22.2).
-    private func announceLeaveToSerf() {
-        guard let outputs = serf?.leave(at: loop.now) else {
-            return gossipBeforeLeave(serfClock.leaveMessage(of: participant.name))
-        }
-        // Without `.announceLeave` nobody is there to be told.
-        if outputs.isEmpty { gossipLeave() } else { run(outputs) }
-    }
-
-    func gossipBeforeLeave(_ intent: [UInt8]) {
-        let remote = loop.remote
+    private func announceLeaveToSerf(within timeout: Duration) {
+        guard let intent = node.serf.leave() else { return gossipLeave() }
+        let remote = node.loop.remote
         let answer = Promise(ifNodeEnds: .failure(.stopped)) { result in
-            remote.postToNode { $0.serfIntentEnded(result) }
+            remote.postToNode { $0.departure.serfIntentEnded(result) }
         }
-        broadcast(intent, name: nil, timeout: intentTimeout, answer)
+        node.requests.broadcast(intent, name: nil, timeout: timeout, answer)
     }
 
     private func serfIntentEnded(_ result: Result<BroadcastOutcome, BroadcastError>) {
         if case .failure(let error) = result {
-            logger.warning(
+            node.logger.warning(
                 "Serf may show this node as failed, because it could not announce its leave",
                 metadata: ["reason": "\(error)"]
             )

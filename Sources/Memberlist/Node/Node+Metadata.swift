@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
-import Membership
-import Reactor
-
 /// Changes the node's metadata while it runs.
 extension Node {
     /// Replaces the node's metadata, and waits until the new one has been gossiped.
@@ -18,7 +14,7 @@ extension Node {
         _ bytes: [UInt8],
         timeout: Duration = .seconds(10)
     ) async throws(UpdateError) {
-        try await request { $0.updateMetadata(bytes, timeout: timeout, $1) }
+        try await request { $0.requests.updateMetadata(bytes, timeout: timeout, $1) }
     }
 
     /// Replaces the metadata.
@@ -30,34 +26,7 @@ extension Node {
         completion: @escaping @Sendable (Result<Void, UpdateError>) -> Void
     ) {
         let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        post { $0.updateMetadata(bytes, timeout: timeout, answer) }
-    }
-}
-
-extension NodeLoop {
-    fileprivate func updateMetadata(
-        _ bytes: [UInt8],
-        timeout: Duration,
-        _ answer: Promise<Result<Void, UpdateError>>
-    ) {
-        defer { scheduleFlush() }
-        let request = nextRequest()
-        do throws(UpdateRefusal) {
-            let announced = settings.announced(bytes)
-            let outputs = try participant.updateMetadata(announced, for: request, at: loop.now)
-            let timer = loop.schedule(at: loop.now + timeout) { [weak self] in
-                guard let self else { return }
-                updates.remove(request, on: loop)?.fulfil(.failure(.timedOut))
-            }
-            updates.add(request, answer, timer: timer)
-            run(outputs)
-        } catch {
-            switch error {
-            case .metadataTooLong(let bytes, let limit):
-                answer.fulfil(.failure(.metadataTooLarge(bytes: bytes, limit: limit)))
-            case .leaving: answer.fulfil(.failure(.leaving))
-            }
-        }
+        post { $0.requests.updateMetadata(bytes, timeout: timeout, answer) }
     }
 }
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
 import JSONText
-import Membership
-import Reactor
-import Wire
 
 /// Pings one node for the program, apart from failure detection.
 extension Node {
@@ -45,86 +41,13 @@ extension Node {
         _ target: PingTarget,
         _ timeout: Duration?
     ) async throws(PingError) -> Duration {
-        try await request { $0.ping(target, timeout: timeout, $1) }
+        try await request { $0.requests.ping(target, timeout: timeout, $1) }
     }
 }
 
-private enum PingTarget: Sendable {
+enum PingTarget: Sendable {
     case member(String)
     case address(String, _ name: String)
-}
-
-extension NodeLoop {
-    fileprivate func ping(
-        _ target: PingTarget,
-        timeout: Duration?,
-        _ answer: Promise<Result<Duration, PingError>>
-    ) {
-        defer { scheduleFlush() }
-        do throws(PingError) {
-            let (endpoint, name) = try resolve(target)
-            let request = nextRequest()
-            do throws(PingRefusal) {
-                let outputs = try participant.ping(
-                    endpoint,
-                    named: name,
-                    for: request,
-                    timeout: timeout ?? participant.settings.probeTimeout,
-                    at: loop.now
-                )
-                pings[request] = answer
-                run(outputs)
-            } catch {
-                switch error {
-                case .tooMany(let limit): throw .tooMany(limit: limit)
-                }
-            }
-        } catch {
-            answer.fulfil(.failure(error))
-        }
-    }
-
-    private func resolve(_ target: PingTarget) throws(PingError) -> (Endpoint, MemberName) {
-        switch target {
-        case .member(let name):
-            guard let member = participant[MemberName(name)] else { throw .unknownMember(name) }
-            return (member.endpoint, member.name)
-        case .address(let text, let name):
-            guard let address = try? JoinAddress(text, defaultPort: 0),
-                let literal = address.literal,
-                literal.port != 0
-            else { throw .invalidAddress(text) }
-            zones.given(literal)
-            return (Endpoint(literal), MemberName(name))
-        }
-    }
-
-    func pingEnded(_ request: RequestID, _ result: PingAnswer?) {
-        guard let answer = pings.removeValue(forKey: request) else { return }
-        answer.fulfil(result.map { .success($0.roundTrip) } ?? .failure(.noAnswer))
-    }
-
-    /// Publishes the result of a probe that the failure detection has made.
-    func probeEnded(_ report: ProbeReport) {
-        metrics.probeEnded(report.duration)
-        tellSerf(report)
-        published.latestProbes.add(
-            report.target.name.text,
-            roundTrip: report.directAnswer?.roundTrip,
-            endedAtUnixMilliseconds: wallClock.unixMilliseconds(at: loop.now)
-        )
-        guard let answer = report.directAnswer else { return }
-        if silence.isWatching { silence.remove(report.target.name) }
-        metrics.probeAnswered(answer.roundTrip)
-        guard subscribers.probes.hasReaders else { return }
-        let member = participant[report.target.name] ?? report.target
-        let reply = ProbeReply(
-            member: shown(member),
-            roundTrip: answer.roundTrip,
-            payload: answer.payload
-        )
-        counters[.eventsLost] += subscribers.probes.publish(reply)
-    }
 }
 
 /// Why a ping has no round-trip time.

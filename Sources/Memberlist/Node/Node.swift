@@ -11,12 +11,12 @@ import Synchronization
 /// sequence that is not read ends instead.
 public final class Node: Sendable {
     let remote: LoopRemote
-    private let published: Published
-    private let subscribers: Subscribers
-    let methods: MethodTable
+    let published: Published
+    let subscribers: Subscribers
+    let methods = MethodTable()
     /// The number of the last call.
     let lastCall = Atomic<UInt64>(0)
-    /// Whether the node is a full member of a Serf cluster (``withSerf(_:)``).
+    /// Whether the node is a full member of a Serf cluster.
     package let speaksSerf: Bool
     /// See `NodeSettings.lanes`.
     package let hasLanes: Bool
@@ -27,15 +27,14 @@ public final class Node: Sendable {
     /// If the system chose the port, it is the chosen one.
     public let boundAddress: String
 
-    private init(_ node: NodeLoop) {
-        remote = node.loop.remote
-        published = node.published
-        subscribers = node.subscribers
-        methods = node.methods
-        speaksSerf = node.settings.speaksSerf
-        hasLanes = node.settings.lanes
-        advertisedAddress = node.zones.text(of: node.advertised)
-        boundAddress = "\(node.packets.address)"
+    private init(_ settings: NodeSettings, _ sockets: NodeSockets, on loop: EventLoop) {
+        remote = loop.remote
+        published = Published(settings)
+        subscribers = Subscribers(bufferLimit: settings.handoffQueueDepth)
+        speaksSerf = settings.speaksSerf
+        hasLanes = settings.lanes
+        advertisedAddress = LinkZones(bound: sockets.packets.address).text(of: sockets.advertised)
+        boundAddress = "\(sockets.packets.address)"
     }
 
     /// Starts a node: binds its sockets, announces it, and joins ``NodeSettings/join`` in the
@@ -47,11 +46,22 @@ public final class Node: Sendable {
         _ settings: NodeSettings,
         logger: Logger
     ) async throws(NodeStartError) -> Node {
-        try settings.validate()
-        let outcome = await withCheckedContinuation { continuation in
-            startThread(settings, logger) { continuation.resume(returning: $0) }
+        try await startThread(settings, logger) { node in (nil, node) }
+    }
+
+    /// Starts a node with a delegate, which is made when the sockets are bound.
+    ///
+    /// `makeDelegate` runs on the node's thread before the node reads or sends anything. So the
+    /// node's snapshot is still empty, and requests to the node wait.
+    package static func start<Delegate: NodeDelegate>(
+        _ settings: NodeSettings,
+        logger: Logger,
+        delegate makeDelegate: @escaping @Sendable (Node) -> Delegate
+    ) async throws(NodeStartError) -> (node: Node, delegate: Delegate) {
+        try await startThread(settings, logger) { node in
+            let delegate = makeDelegate(node)
+            return (delegate, (node, delegate))
         }
-        return try outcome.get()
     }
 
     /// Runs a node for as long as `body` does.
@@ -85,62 +95,70 @@ public final class Node: Sendable {
         let result: Result<Value, any Error>
         do { result = .success(try await body(node)) } catch { result = .failure(error) }
         let hasFailed = if case .failure = result { !Task.isCancelled } else { false }
-        if !hasFailed {
-            // Not `leave(timeout:)`, which a cancelled task would not wait for.
-            await withCheckedContinuation { continuation in
-                node.leave(timeout: leaveTimeout) { _ in continuation.resume() }
-            }
-        }
+        // In a task of its own, because a cancelled one would not wait for the leave.
+        if !hasFailed { _ = await Task { try await node.leave(timeout: leaveTimeout) }.result }
         await node.shutdown()
         return try result.get()
     }
 
-    private static func startThread(
+    /// Returns a new node's delegate, and the result of its start.
+    private typealias Preparation<Started> = @Sendable (Node) -> ((any NodeDelegate)?, Started)
+
+    private static func startThread<Started: Sendable>(
         _ settings: NodeSettings,
         _ logger: Logger,
-        _ completion: @escaping @Sendable (Result<Node, NodeStartError>) -> Void
-    ) {
-        do throws(Errno) {
-            let resolver = try Resolver()
-            _ = try LoopThread.start(name: "memberlist") { loop in
-                loop.gathersWakes = true
-                let result = begin(settings, logger, resolver, on: loop)
-                if case .failure = result {
-                    resolver.stop()
-                    loop.stop()
+        _ prepare: @escaping Preparation<Started>
+    ) async throws(NodeStartError) -> Started {
+        try settings.validate()
+        let result: Result<Started, NodeStartError> = await withCheckedContinuation { caller in
+            do throws(Errno) {
+                let resolver = try Resolver()
+                _ = try LoopThread.start(name: "memberlist") { loop in
+                    loop.gathersWakes = true
+                    do throws(NodeStartError) {
+                        let started = try begin(settings, logger, resolver, on: loop, prepare)
+                        caller.resume(returning: .success(started))
+                    } catch {
+                        resolver.stop()
+                        loop.stop()
+                        caller.resume(returning: .failure(error))
+                    }
                 }
-                completion(result)
+            } catch {
+                let failure = NodeStartError.system(operation: "start a thread", errno: error.code)
+                caller.resume(returning: .failure(failure))
             }
-        } catch {
-            completion(.failure(.system(operation: "start a thread", errno: error.code)))
         }
+        return try result.get()
     }
 
-    private static func begin(
+    private static func begin<Started>(
         _ settings: NodeSettings,
         _ logger: Logger,
         _ resolver: Resolver,
-        on loop: EventLoop
-    ) -> Result<Node, NodeStartError> {
-        do throws(NodeStartError) {
-            let node = NodeLoop(
-                loop: loop,
-                settings: settings,
-                keyring: try settings.keyring(),
-                resolver: resolver,
-                sockets: try NodeSockets(settings),
-                logger: logger
-            )
-            loop.resident = node
-            do throws(Errno) {
-                try node.begin()
-            } catch {
-                throw .system(operation: "watch a socket", errno: error.code)
-            }
-            return .success(Node(node))
+        on loop: EventLoop,
+        _ prepare: Preparation<Started>
+    ) throws(NodeStartError) -> Started {
+        let (keyring, sockets) = (try settings.keyring(), try NodeSockets(settings))
+        let node = Node(settings, sockets, on: loop)
+        let (delegate, started) = prepare(node)
+        let resident = NodeLoop(
+            of: node,
+            on: loop,
+            settings: settings,
+            delegate: delegate,
+            keyring: keyring,
+            resolver: resolver,
+            sockets: sockets,
+            logger: logger
+        )
+        loop.resident = resident
+        do throws(Errno) {
+            try resident.begin()
         } catch {
-            return .failure(error)
+            throw .system(operation: "watch a socket", errno: error.code)
         }
+        return started
     }
 
     /// Ends the node at once.
@@ -156,7 +174,7 @@ public final class Node: Sendable {
         }
     }
 
-    /// Runs `work` on the node's thread, in order with `NodeSettings.news`; it must not block.
+    /// Runs `work` on the node's thread, in order with the delegate's events; it must not block.
     package func perform(_ work: @escaping @Sendable () -> Void) { post { _ in work() } }
 
     /// Runs `work` on the node's thread; drops it if the node has shut down.
@@ -227,16 +245,6 @@ extension Node {
             node.metrics.publish(node)
             answer.fulfil(node.report)
         }
-    }
-
-    /// Adds a hook that runs on the node's thread after each new snapshot; it must not block.
-    package func whenPublished(_ hook: @escaping @Sendable () -> Void) { published.addHook(hook) }
-
-    /// Adds a hook that runs on the node's thread every 10 s with what the node has counted.
-    ///
-    /// The hook must not block.
-    package func whenMeasured(_ hook: @escaping @Sendable (NodeActivity) -> Void) {
-        published.addActivityHook(hook)
     }
 }
 

@@ -48,7 +48,7 @@ extension NodeLoop {
         return NodeReport(
             name: local.name.text,
             advertisedAddress: zones.text(of: local.endpoint),
-            boundAddress: "\(packets.address)",
+            boundAddress: "\(boundAddress)",
             uptime: MonotonicClock.now - startedAt,
             incarnation: local.incarnation.rawValue,
             healthScore: participant.healthScore,
@@ -70,8 +70,8 @@ extension NodeLoop {
             ("refused-member-\(reason)", UInt64(clamping: count))
         }
         let others: [NamedCount] = [
-            ("packets-overrun", UInt64(packets.overruns)),
-            ("serf-messages-repeated", serf?.repetitions ?? 0),
+            ("packets-overrun", packets.overruns),
+            ("serf-messages-repeated", serf.participant?.repetitions ?? 0),
         ]
         return [
             counters.all, others, participant.statistics.counts, refused, lanes.allCounts,
@@ -82,27 +82,27 @@ extension NodeLoop {
     /// Packets, streams and messages that were dropped or failed, by reason.
     var drops: [NamedCount] {
         counters.drops.map { ($0.key, $0.value) } + participant.statistics.drops
-            + (serf?.dropCounts ?? [])
+            + (serf.participant?.dropCounts ?? [])
     }
 
     private var queues: [(String, Int)] {
         [
             ("broadcasts", participant.queuedBroadcasts),
             ("calls", calls.count),
-            ("inbound-stream-bytes", inboundBytes),
+            ("inbound-stream-bytes", inbound.bytesHeld),
             ("inbound-streams", inbound.count),
             ("lane-copies-under-way", lanes.copiesUnderWay),
             ("lanes", lanes.peers.count),
             ("lanes-open", lanes.openLanes),
-            ("message-lanes", streamSends.waiting.peers),
-            ("messages-under-way", streamSends.active.count),
-            ("messages-waiting", streamSends.waiting.count),
+            ("message-lanes", sender.streams.peers),
+            ("messages-under-way", sender.streams.openStreams),
+            ("messages-waiting", sender.streams.waitingCopies),
             ("outbound-streams", outbound.count),
-            ("pings", pings.count),
-            ("push-pull-state-bytes", localStateBytes),
-            ("push-pulls", concurrentPushPulls),
-            ("quarantined-packet-sources", quarantine.packets.quarantined(at: loop.now)),
-            ("quarantined-stream-sources", quarantine.streams.quarantined(at: loop.now)),
+            ("pings", requests.openPings),
+            ("push-pull-state-bytes", exchange.localStateBytes),
+            ("push-pulls", inbound.pushPulls),
+            ("quarantined-packet-sources", quarantine.packetSources),
+            ("quarantined-stream-sources", quarantine.streamSources),
             ("suspicions", participant.runningSuspicions),
             ("user-broadcasts", participant.queuedUserBroadcasts),
         ]

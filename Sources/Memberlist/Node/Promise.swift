@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Membership
-import Reactor
 import Synchronization
 
 /// A result that the node's thread owes to another thread.
@@ -77,6 +75,17 @@ extension Node {
         }
         return try result.get()
     }
+
+    /// Runs `work` on the node's thread, and waits for its answer, also in a cancelled task.
+    func answer<Value: Sendable>(
+        ifStopped fallback: Value,
+        _ work: @escaping @Sendable (NodeLoop, Promise<Value>) -> Void
+    ) async -> Value {
+        await withCheckedContinuation { continuation in
+            let answer = Promise(ifNodeEnds: fallback) { continuation.resume(returning: $0) }
+            post { work($0, answer) }
+        }
+    }
 }
 
 /// A suspended task, resumed by the first of several possible values.
@@ -104,21 +113,5 @@ private final class Waiter<Value: Sendable>: Sendable {
             return state
         }
         if case .waiting(let continuation) = previous { continuation.resume(returning: value) }
-    }
-}
-
-/// The promises for requests that the participant has not completed, each with its timeout.
-struct PendingRequests<Value: Sendable> {
-    private var requests: [RequestID: (promise: Promise<Value>, timer: TimerID)] = [:]
-
-    mutating func add(_ request: RequestID, _ promise: Promise<Value>, timer: TimerID) {
-        requests[request] = (promise, timer)
-    }
-
-    /// Removes a request and cancels its timeout; returns `nil` if it has timed out.
-    mutating func remove(_ request: RequestID, on loop: EventLoop) -> Promise<Value>? {
-        guard let (promise, timer) = requests.removeValue(forKey: request) else { return nil }
-        loop.cancel(timer)
-        return promise
     }
 }

@@ -7,9 +7,7 @@ import Synchronization
 final class Published: Sendable {
     private struct State {
         var snapshot: MemberSnapshot
-        var readiness = Node.Readiness(wantsToJoin: false, hasJoined: false, isLeaving: false)
-        var hooks: [@Sendable () -> Void] = []
-        var activityHooks: [@Sendable (NodeActivity) -> Void] = []
+        var readiness: Node.Readiness
     }
 
     private let state: Mutex<State>
@@ -17,50 +15,27 @@ final class Published: Sendable {
     private let latestVersion = Atomic<UInt64>(0)
     let latestProbes = LatestProbes(last: UInt64(max(0, WallClock.microseconds)))
 
-    init(localName: String) {
-        let empty = MemberSnapshot(version: 0, localName: localName, members: [])
-        state = Mutex(State(snapshot: empty))
+    init(_ settings: NodeSettings) {
+        let empty = MemberSnapshot(version: 0, localName: settings.name, members: [])
+        let wantsToJoin = !settings.join.isEmpty
+        let readiness = Node.Readiness(wantsToJoin: wantsToJoin, hasJoined: false, isLeaving: false)
+        state = Mutex(State(snapshot: empty, readiness: readiness))
     }
 
     var snapshot: MemberSnapshot { state.withLock { $0.snapshot } }
 
     var version: UInt64 { latestVersion.load(ordering: .acquiring) }
 
-    /// A change of `isReady`, `hasJoined` or `isDialling` runs the hooks, like a new snapshot.
     var readiness: Node.Readiness {
         get { state.withLock { $0.readiness } }
-        set {
-            let hooks = state.withLock { state in
-                defer { state.readiness = newValue }
-                let isNews =
-                    state.readiness.isReady != newValue.isReady
-                    || state.readiness.hasJoined != newValue.hasJoined
-                    || state.readiness.isDialling != newValue.isDialling
-                return isNews ? state.hooks : []
-            }
-            for hook in hooks { hook() }
-        }
+        set { state.withLock { $0.readiness = newValue } }
     }
 
-    /// Replaces the snapshot, then runs the hooks.
     func publish(_ snapshot: MemberSnapshot) {
-        let hooks = state.withLock { state in
+        state.withLock { state in
             state.snapshot = snapshot
             latestVersion.store(snapshot.version, ordering: .releasing)
-            return state.hooks
         }
-        for hook in hooks { hook() }
-    }
-
-    func addHook(_ hook: @escaping @Sendable () -> Void) {
-        state.withLock { $0.hooks.append(hook) }
-    }
-
-    /// The hooks that run with each new activity.
-    var activityHooks: [@Sendable (NodeActivity) -> Void] { state.withLock { $0.activityHooks } }
-
-    func addActivityHook(_ hook: @escaping @Sendable (NodeActivity) -> Void) {
-        state.withLock { $0.activityHooks.append(hook) }
     }
 }
 

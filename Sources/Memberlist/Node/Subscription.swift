@@ -59,18 +59,24 @@ struct Subscribers: Sendable {
     let events: Publisher<MemberEvent>
     let messages: Publisher<ReceivedMessage>
     let probes: Publisher<ProbeReply>
+    let userEvents: Publisher<SerfEvent>
+    let queries: Publisher<SerfQuery>
 
     /// - Parameter bufferLimit: elements that a reader may leave unread.
     init(bufferLimit: Int) {
         events = Publisher(bufferLimit: bufferLimit)
         messages = Publisher(bufferLimit: bufferLimit)
         probes = Publisher(bufferLimit: bufferLimit)
+        userEvents = Publisher(bufferLimit: bufferLimit)
+        queries = Publisher(bufferLimit: bufferLimit)
     }
 
     func finish() {
         events.finish()
         messages.finish()
         probes.finish()
+        userEvents.finish()
+        queries.finish()
     }
 }
 

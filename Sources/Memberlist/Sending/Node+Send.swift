@@ -4,7 +4,7 @@ import JSONText
 import Reactor
 import Synchronization
 
-/// Sends the program's messages; `NodeLoop.send(_:_:)` carries them out.
+/// Sends the program's messages; `MessageSender` carries them out.
 extension Node {
     /// Sends one message to one, several, or all other members.
     ///
@@ -40,7 +40,7 @@ extension Node {
         )
         order.confirm = confirm
         return try await request { [order] node, answer in
-            node.send(order) { answer.fulfil($0) }
+            node.sender.send(order) { answer.fulfil($0) }
         }
     }
 
@@ -52,7 +52,7 @@ extension Node {
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
         let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        post { $0.send(order) { answer.fulfil($0) } }
+        post { $0.sender.send(order) { answer.fulfil($0) } }
     }
 }
 

@@ -9,7 +9,7 @@ import Wire
 /// Only this type knows the state of a copy. Lanes and streams hold a `MessageCopy`, which refers
 /// to it, and report progress with `MessageCopy.update(_:_:)`.
 ///
-/// `NodeLoop.send(_:_:)` makes one for each order.
+/// `MessageSender.send(_:_:)` makes one for each order.
 final class OutgoingMessage: DeadlineHandler {
     /// A recipient, and the state of its copy.
     struct Recipient {
@@ -73,7 +73,7 @@ final class OutgoingMessage: DeadlineHandler {
         recipients[index].failure = failure
         recipients[index].elapsed = MonotonicClock.now - startedAt
         let delivery = delivery(index)
-        node.count(delivery, after: former.status)
+        node.sender.count(delivery, after: former.status)
         guard completion != nil else {
             progress?(index, delivery)
             return
@@ -118,7 +118,7 @@ final class OutgoingMessage: DeadlineHandler {
 
     func deadlineHasCome() {
         timer = nil
-        node.expire(self)
+        node.sender.expire(self)
     }
 
     /// Gives the sender its answer, unless it has one.

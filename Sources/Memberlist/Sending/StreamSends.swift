@@ -6,7 +6,7 @@ import Reactor
 import Wire
 
 /// The copies of messages that go over a stream of their own (memberlist's SendReliable).
-struct StreamSends {
+final class StreamSends {
     /// Streams that may be open at once.
     static let concurrentStreams = 512
     /// Streams that may be open to one peer at once.
@@ -16,64 +16,70 @@ struct StreamSends {
     /// Copies that may wait for one peer; beyond, a copy fails.
     static let waitingLimitPerPeer = 2_048
 
-    var waiting = DialQueue<MessageCopy>(
+    private unowned let node: NodeLoop
+    private var waiting = DialQueue<MessageCopy>(
         limit: concurrentStreams,
         limitPerPeer: concurrentStreamsPerPeer
     )
     /// Streams that are open, by the number of their dial.
-    var active: [UInt64: OutboundStream] = [:]
-    var lastDial: UInt64 = 0
+    private var active: [UInt64: OutboundStream] = [:]
+    private var lastDial: UInt64 = 0
     /// Whether `dialWaiting()` runs: a stream can end before its dial returns, and calls it again.
-    var isDialling = false
+    private var isDialling = false
+
+    init(_ node: NodeLoop) { self.node = node }
+
+    var waitingCopies: Int { waiting.count }
+    /// Peers for which a copy waits or a stream is open.
+    var peers: Int { waiting.peers }
+    var openStreams: Int { active.count }
 
     func isFull(for peer: Endpoint) -> Bool {
         waiting.count(for: peer) >= Self.waitingLimitPerPeer
     }
-}
 
-extension NodeLoop {
     /// Queues a copy for a stream of its own; `dialWaiting()` follows.
-    func queueForStream(_ copy: MessageCopy) {
+    func queue(_ copy: MessageCopy) {
         copy.useStream()
         let peer = copy.recipient.endpoint
-        guard !streamSends.isFull(for: peer) else {
-            counters.drop("message-overloaded")
+        guard !isFull(for: peer) else {
+            node.counters.drop("message-overloaded")
             copy.update(.failed, .overloaded)
             return
         }
-        streamSends.waiting.append(copy, to: peer)
+        waiting.append(copy, to: peer)
     }
 
     /// Opens streams for the copies that wait, as many as may be open.
     func dialWaiting() {
-        guard !streamSends.isDialling else { return }
-        streamSends.isDialling = true
-        while let copy = streamSends.waiting.next() { dial(copy) }
-        streamSends.isDialling = false
+        guard !isDialling else { return }
+        isDialling = true
+        while let copy = waiting.next() { dial(copy) }
+        isDialling = false
     }
 
     private func dial(_ copy: MessageCopy) {
         let recipient = copy.recipient
         guard recipient.status == .queued,
-            let address = zones.socketAddress(of: recipient.endpoint)
+            let address = node.zones.socketAddress(of: recipient.endpoint)
         else {
-            streamSends.waiting.streamEnded(recipient.endpoint)
+            waiting.streamEnded(recipient.endpoint)
             // Changes nothing if the copy failed while it waited.
             copy.update(.failed, .unusableAddress)
             return
         }
-        counters[.streamsDialled] += 1
-        streamSends.lastDial += 1
-        let number = streamSends.lastDial
-        let request = copy.message.streamRequest(by: framing.streamEncoder)
+        node.counters[.streamsDialled] += 1
+        lastDial += 1
+        let number = lastDial
+        let request = copy.message.streamRequest(by: node.framing.streamEncoder)
         do throws(Errno) {
             let stream = try OutboundStream(
-                on: loop,
+                on: node.loop,
                 to: address,
                 request: request,
                 until: .taken(afterPeer: !address.isLoopback)
             ) { [weak self] in self?.sendEnded(number, copy, request.count, $0) }
-            streamSends.active[number] = stream
+            active[number] = stream
             stream.start(deadline: copy.message.deadline)
         } catch {
             sendEnded(number, copy, 0, .failure(.dial(error)))
@@ -86,24 +92,29 @@ extension NodeLoop {
         _ bytes: Int,
         _ result: Result<StreamFrame?, StreamFailure>
     ) {
-        streamSends.active[number] = nil
-        streamSends.waiting.streamEnded(copy.recipient.endpoint)
+        active[number] = nil
+        waiting.streamEnded(copy.recipient.endpoint)
         switch result {
         case .success:
-            counters[.streamBytesSent] += UInt64(bytes)
-            counters.messages.add(.sent, .stream, .user)
+            node.counters[.streamBytesSent] += UInt64(bytes)
+            node.counters.messages.add(.sent, .stream, .user)
             copy.update(.sent)
         case .failure(let failure):
-            counters.drop("message-\(failure.reason)")
+            node.counters.drop("message-\(failure.reason)")
             copy.update(.failed, failure.delivery)
         }
         dialWaiting()
     }
 
+    /// Drops the oldest copies for a peer that have failed while they waited.
+    func dropFailedCopies(for peer: Endpoint) {
+        waiting.dropFirst(for: peer) { $0.recipient.status != .queued }
+    }
+
     /// Fails the copies that wait for a stream or are on one, because the node shuts down.
-    func abandonStreamSends() {
-        for copy in streamSends.waiting.removeAll() { copy.message.abandon() }
-        for stream in Array(streamSends.active.values) { stream.abandon(.stopped) }
+    func shutDown() {
+        for copy in waiting.removeAll() { copy.message.abandon() }
+        for stream in Array(active.values) { stream.abandon(.stopped) }
     }
 }
 

@@ -77,6 +77,7 @@ extension NodeSettings {
             ("pushPullInterval", profile.pushPullInterval, true),
             ("tcpTimeout", profile.tcpTimeout, false),
             ("deadNodeReclaimTime", deadNodeReclaimTime, true),
+            ("rejoinInterval", rejoinInterval, true),
             ("queueCheckInterval", queueCheckInterval, true),
         ]
         for (name, value, mayBeZero) in durations {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Messaging
-package import Metrics
+import Messaging
+public import Metrics
 import Wire
 
 /// The settings of a node, fixed when it starts.
@@ -134,6 +134,10 @@ public struct NodeSettings: Sendable {
     /// The node tries again until one answers. All nodes may have the same list, with themselves in
     /// it: the first of them is ready alone (``Node/Readiness-swift.struct/isFirst``).
     public var join: [String] = []
+    /// How often to dial the addresses of ``join`` at which no member is alive.
+    ///
+    /// That heals a split cluster. The pause grows in a large cluster. With zero they are not dialled.
+    public var rejoinInterval = Duration.seconds(60)
     /// Whether to tell Serf agents that the node leaves, before it does.
     ///
     /// Serf, and so Consul and Nomad, take a plain memberlist leave for a failure. With this
@@ -141,12 +145,14 @@ public struct NodeSettings: Sendable {
     /// shows the node as *left*. The intent needs the cluster's Lamport time, which the node reads
     /// from the messages of Serf agents. Members without Serf receive the intent as a message.
     public var announcesLeaveToSerf = false
-    /// Whether to be a full member of a Serf cluster; needs `announcesLeaveToSerf`.
+    /// Whether to be a full member of a Serf cluster, with its user events and queries.
     ///
-    /// The node then passes Serf's messages on, and keeps them from the application's.
-    package var speaksSerf = false
-    /// The Lamport time after the latest Serf event that an earlier run has delivered.
-    package var nextSerfEventTime: UInt64?
+    /// The node then passes Serf's messages on, and keeps them from ``Node/messages``. Turning this
+    /// on also sets ``announcesLeaveToSerf``, and the ``delegateVersions`` that Serf requires. See
+    /// <doc:EventsAndQueries>.
+    public var speaksSerf = false {
+        didSet { if speaksSerf { (announcesLeaveToSerf, delegateVersions) = (true, .serf) } }
+    }
 
     // MARK: Lanes
 
@@ -172,31 +178,7 @@ public struct NodeSettings: Sendable {
     /// With zero it is never sampled.
     public var queueCheckInterval = Duration.seconds(30)
     /// The backend for metrics; `nil` for the one that `MetricsSystem` was bootstrapped with.
-    package var metricsFactory: (any MetricsFactory)?
-    /// How often to dial the addresses of `join` at which no member is alive; zero for never.
-    package var rejoinInterval = Duration.seconds(60)
-    /// Members from before a restart, each with its `ip:port`.
-    ///
-    /// From the start on they are asked whether they live, like members that died. If `join` is
-    /// empty, the node is ready without having reached one of them.
-    package var formerMembers: [(name: String, address: String)] = []
-    /// The settings of the ping/pong game; `nil` turns it off.
-    package var pingPong: PingPongSettings?
-    /// Whether `news` acknowledges the messages of lanes, with the `ManualAcknowledgement` that
-    /// comes with each.
-    ///
-    /// Otherwise a message is acknowledged when `news` returns.
-    package var acknowledgesMessages = false
-    /// Returns the last position of a peer's messages that the journal holds.
-    ///
-    /// Called on the node's thread when a lane begins; it must not block.
-    package var acceptedBefore: (@Sendable (_ peer: String) -> LanePosition?)?
-    /// The methods that the program answers from the start.
-    package var methods: [String: CallMethod] = [:]
-    /// Answers the calls of all other methods; `nil` if there are none.
-    package var calls: CallMethod?
-    /// Receives every event from the start, on the node's thread and in order; it must not block.
-    package var news: (@Sendable (NodeEvent) -> Void)?
+    public var metricsFactory: (any MetricsFactory)?
 
     /// memberlist's defaults for machines that share a network.
     public init(name: String) { self.name = name }
@@ -210,25 +192,5 @@ extension NodeSettings {
     func announced(_ metadata: [UInt8]) -> [UInt8] {
         guard lanes else { return metadata }
         return LaneCapability.adding(to: metadata, limit: WireLimits.metadataBytes)
-    }
-}
-
-/// The settings of the ping/pong game.
-package struct PingPongSettings: Sendable {
-    /// How often the node sends a ping to all other members; `nil` for never.
-    package var interval: Duration?
-    /// Whether the node answers a ping with a pong to all other members.
-    package var answers: Bool
-    /// Receives each line of the transcript on the node's thread; it must not block.
-    package var transcript: @Sendable (String) -> Void
-
-    package init(
-        interval: Duration?,
-        answers: Bool,
-        transcript: @escaping @Sendable (String) -> Void
-    ) {
-        self.interval = interval
-        self.answers = answers
-        self.transcript = transcript
     }
 }

@@ -72,13 +72,13 @@ final class InboundStream: ReadinessHandler {
         if let deadline { loop.cancel(deadline) }
         loop.deregister(socket.number)
         endPushPull()
-        node.inboundStreamEnded(self)
+        node.inbound.remove(self)
     }
 
     private func expire() {
         if phase == .reading {
             node.counters[.streamTimedOut] += 1
-            node.noteStreamNonsense(from: peer)
+            node.quarantine.noteMalformedStream(from: peer)
         }
         close()
     }
@@ -111,7 +111,7 @@ final class InboundStream: ReadinessHandler {
                 return close()
             }
             node.counters[.streamBytesReceived] += UInt64(bytes.count)
-            guard node.reserveInbound(bytes.count) else { return close() }
+            guard node.inbound.reserve(bytes.count) else { return close() }
             bytesHeld += bytes.count
             guard let frame = try decoder.receive(bytes) else {
                 if decoder.isReadingPushPull, !beginPushPull() { close() }
@@ -120,25 +120,25 @@ final class InboundStream: ReadinessHandler {
             if case .pushPull = frame, !beginPushPull() { return close() }
             if decoder.hasEarlyBytes {
                 node.counters.drop("lane-early-bytes")
-                node.noteStreamNonsense(from: peer)
+                node.quarantine.noteMalformedStream(from: peer)
                 return close()
             }
-            follow(node.answer(to: frame, size: bytesHeld, from: peer))
+            follow(node.inbound.answer(to: frame, size: bytesHeld, from: peer))
         } catch {
-            follow(node.answer(to: error, isForeign: decoder.isForeign, from: peer))
+            follow(node.inbound.answer(to: error, isForeign: decoder.isForeign, from: peer))
         }
     }
 
     /// Returns `false` if too many push/pulls are under way.
     private func beginPushPull() -> Bool {
-        if !isPushPull { isPushPull = node.beginPushPull(with: peer) }
+        if !isPushPull { isPushPull = node.inbound.beginPushPull(with: peer) }
         return isPushPull
     }
 
     private func endPushPull() {
         guard isPushPull else { return }
         isPushPull = false
-        node.endPushPull()
+        node.inbound.endPushPull()
     }
 
     // MARK: The answer
@@ -204,8 +204,6 @@ final class InboundStream: ReadinessHandler {
 
 /// Accepts the streams that peers open.
 final class Acceptor: ReadinessHandler {
-    /// Inbound streams that may be open at once; further ones are closed unread.
-    static let streamLimit = 1_024
     /// Streams accepted in one turn; what is left makes the socket ready again.
     private static let acceptsPerTurn = 64
 
@@ -230,7 +228,7 @@ final class Acceptor: ReadinessHandler {
             do throws(Errno) {
                 guard let stream = try socket.accept() else { return }
                 pause = .milliseconds(5)
-                node.accept(stream)
+                node.inbound.accept(stream)
             } catch {
                 return backOff(node)
             }

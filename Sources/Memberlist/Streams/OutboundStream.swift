@@ -322,13 +322,13 @@ enum StreamFailure: Error, Equatable {
         case .timedOut: "no answer in time"
         case .closedBeforeReply:
             "the peer closed the connection without an answer; compare label and key"
-        case .refused(let words): "the peer answered: \(words)"
+        case .refused(let message): "the peer answered: \(message)"
         // The H of an HTTP response.
         case .malformed(.unknownType(72)):
             "this is the port of an HTTP API; use the gossip port (7946 by default)"
         case .malformed(let error): "the answer is malformed: \(error)"
         case .unexpectedAnswer: "the answer is of an unexpected type"
-        case .mergeRefused(let words): "its members cannot be merged: \(words)"
+        case .mergeRefused(let message): "its members cannot be merged: \(message)"
         case .unusableAddress: "it has no usable address"
         case .system(let error): "this machine reports an error: \(error)"
         case .stopped: "the node is shutting down"

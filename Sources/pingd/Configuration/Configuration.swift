@@ -16,7 +16,7 @@ struct Configuration: Sendable {
     /// The sockets that the service manager has passed.
     private(set) var sockets = PassedSockets()
 
-    /// The settings of the node, except for those that `nodeSettings(transcript:)` adds.
+    /// The settings of the node, except for those that `nodeSettings` adds.
     var node: NodeSettings
     var bind = AddressText.gossip
     /// What others are told to dial; port 0 stands for the bound port.
@@ -123,7 +123,7 @@ struct Configuration: Sendable {
                     + "; the limit is \(TagText.limitBytes)"
             )
         }
-        if let impossible = nodeSettings(transcript: { _ in }).impossibleSetting {
+        if let impossible = nodeSettings.impossibleSetting {
             // `probe-timeout` for the property `probeTimeout`.
             let names = impossible.names.map { property in
                 property.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
@@ -183,12 +183,11 @@ extension Configuration {
         set {
             node.announcesLeaveToSerf = newValue
             node.speaksSerf = newValue
-            if newValue { node.delegateVersions = .serf }
         }
     }
 
     /// The settings to start the node with.
-    func nodeSettings(transcript: @escaping @Sendable (String) -> Void) -> NodeSettings {
+    var nodeSettings: NodeSettings {
         var settings = node
         settings.bindAddress = bind.address
         settings.bindPort = bind.port
@@ -198,8 +197,6 @@ extension Configuration {
         settings.keys = keys
         // With `--join-once` the daemon joins as soon as the node runs.
         settings.join = joinOnce ? [] : node.join
-        settings.pingPong = pingPong
-        settings.pingPong?.transcript = transcript
         return settings
     }
 

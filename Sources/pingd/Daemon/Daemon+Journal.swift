@@ -36,7 +36,7 @@ extension Daemon {
         // `--join-once` must reach an address of `--join`, and no other.
         guard let journal, !configuration.joinOnce else { return [] }
         do throws(JournalError) {
-            return try await MemberMemory(journal).formerMembers(limit: Self.formerMemberLimit)
+            return try await MemberMemory.formerMembers(in: journal, limit: Self.formerMemberLimit)
         } catch {
             throw StartFailure(error)
         }

@@ -71,20 +71,29 @@ struct Daemon: Sendable {
         warnOfOversights()
     }
 
-    /// Starts the node first, because the gateway serves it.
+    /// Starts the node with the gateway's services as its delegate, and then the listeners.
     private func start(_ journal: JournalStore?) async throws(StartFailure) -> (Node, Gateway) {
         try makeKeyring()
-        let node: Node
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
         parts.proxy = try makeProxy()
         parts.hooks = gatewayHooks(journal)
-        var nodeSettings = configuration.nodeSettings(transcript: transcript)
-        nodeSettings.formerMembers = try await formerMembers(in: journal)
-        parts.attach(to: &nodeSettings)
-        node = try await awaitingAddress { [nodeSettings] () async throws(StartFailure) in
+        parts.formerMembers = try await formerMembers(in: journal)
+        parts.pingPong = configuration.pingPong
+        parts.pingPong?.transcript = transcript
+        var settings = configuration.nodeSettings
+        settings.metricsFactory = parts.metrics
+        let (node, services) = try await awaitingAddress {
+            [settings, parts] () async throws(StartFailure) in
             do throws(NodeStartError) {
-                return try await Node.start(nodeSettings, logger: logger)
+                return try await Node.start(settings, logger: logger) { node in
+                    GatewayServices(
+                        configuration.gatewaySettings,
+                        source: node,
+                        parts,
+                        logger: logger
+                    )
+                }
             } catch {
                 throw StartFailure(error)
             }
@@ -92,13 +101,7 @@ struct Daemon: Sendable {
         whenListening()
         log(listening: node)
         do {
-            let gateway = try Gateway.start(
-                configuration.gatewaySettings,
-                node: node,
-                parts,
-                logger: logger
-            )
-            return (node, gateway)
+            return (node, try Gateway.start(services))
         } catch {
             await leave(node, within: .seconds(1))
             await node.shutdown()

@@ -116,7 +116,7 @@ import Testing
         var sender = GatewaySettings(version: "1")
         sender.allowed = [.send]
         let station = try await Station.start("one", gateway: sender)
-        for method in [PeerMethod.read.name, PeerMethod.view.name] {
+        for method in [PeerMethod.read.rawValue, PeerMethod.view.rawValue] {
             let answer = try station.served.ask("POST /rpc/one/\(method)", body: [])
             #expect(answer.status == 403, "\(answer.body)")
         }

@@ -20,7 +20,7 @@ import Testing
         node.script.withLock { script in
             script.snapshot = MemberSnapshot(version: 1, localName: "node1", members: members)
             script.call = { order, listener in
-                if let witness, order.member == "web2", order.method == PeerMethod.view.name {
+                if let witness, order.member == "web2", order.method == PeerMethod.view.rawValue {
                     listener(.reply(.ok, body: witness.json, isStreamed: false))
                 } else {
                     listener(.ended(.notCapable))

@@ -29,13 +29,13 @@ struct LanePair {
     }
 
     private static func node(_ name: String, _ keys: [[UInt8]]) async throws -> Node {
-        try await Node.forTest(name) { settings in
+        // Calls are never answered, and their bodies never taken.
+        let delegate = TestDelegate(calls: { _ in { _ in } })
+        return try await Node.forTest(name, delegate: delegate) { settings in
             // The members that the attacker makes up stay.
             settings.profile.probeInterval = .zero
             settings.keys = keys
             settings.lanes = true
-            // Calls are never answered, and their bodies never taken.
-            settings.calls = { _ in { _ in } }
         }
     }
 

@@ -4,24 +4,30 @@ import Determinism
 import Logging
 import Membership
 import Reactor
-import Serf
 import Wire
 
 /// Exchanges member tables, and the application's state, with peers (protocol §6.2, §13.3).
-extension NodeLoop {
+final class StateExchange {
+    private unowned let node: NodeLoop
+    /// The size of the last state that was sent.
+    private(set) var localStateBytes = 0
+    private var logLimiter = LogRateLimiter()
+
+    init(_ node: NodeLoop) { self.node = node }
+
     // MARK: Sending
 
     /// The members and the application's state, framed by `encode`.
     func localState(isJoin: Bool, _ encode: (StreamFrame) -> [UInt8]) -> [UInt8] {
-        var state = participant.pushPull(join: isJoin)
-        state.userState = settings.hooks.localState?(isJoin) ?? serf?.userState ?? []
+        var state = node.participant.pushPull(join: isJoin)
+        state.userState = node.settings.hooks.localState?(isJoin) ?? node.serf.userState ?? []
         var frame = encode(.pushPull(state))
         let isAccepted =
             state.userState.count <= WireLimits.userStateBytes
             && frame.count <= WireLimits.streamEnvelopeBytes
         if !state.userState.isEmpty, !isAccepted {
-            counters.drop("local-state-too-large")
-            logger.error(
+            node.counters.drop("local-state-too-large")
+            node.logger.error(
                 "the application's state is too large to be sent",
                 metadata: [
                     "bytes": "\(state.userState.count)", "limit": "\(WireLimits.userStateBytes)",
@@ -32,18 +38,18 @@ extension NodeLoop {
         }
         localStateBytes = frame.count
         if frame.count > WireLimits.localStateWarningBytes { warnOfLargeState() }
-        metrics.sent(stateBytes: frame.count, of: participant)
+        node.metrics.sent(stateBytes: frame.count, of: node.participant)
         return frame
     }
 
     /// Warns before the state is so large that peers refuse it.
     private func warnOfLargeState() {
-        guard let suppressed = logLimiter.allows(.largeState, at: loop.now) else { return }
-        logger.warning(
+        guard let suppressed = logLimiter.allows(.largeState, at: node.loop.now) else { return }
+        node.logger.warning(
             "the members and the application's state are almost too large for a push/pull",
             metadata: [
                 "bytes": "\(localStateBytes)", "limit": "\(WireLimits.streamEnvelopeBytes)",
-                "members": "\(participant.memberCount)", "repeated": "\(suppressed)",
+                "members": "\(node.participant.memberCount)", "repeated": "\(suppressed)",
             ]
         )
     }
@@ -60,25 +66,23 @@ extension NodeLoop {
         from peer: SocketAddress?,
         answering stream: StreamID? = nil
     ) throws(MergeRefusal) {
-        mergePeer = peer.map { MergePeer(address: $0) }
-        defer { mergePeer = nil }
-        metrics.received(stateBytes: size)
-        if settings.announcesLeaveToSerf, serf == nil, !remote.userState.isEmpty {
-            serfClock.witness(userState: remote.userState)
-        }
+        node.evidence.attributeAccusations(to: peer)
+        defer { node.evidence.attributeAccusations(to: nil) }
+        node.metrics.received(stateBytes: size)
+        if !remote.userState.isEmpty { node.serf.witness(userState: remote.userState) }
         do throws(MergeRefusal) {
             if let stream {
-                run(try participant.receive(remote, answering: stream, at: loop.now))
+                node.run(try node.participant.receive(remote, answering: stream, at: node.loop.now))
             } else {
-                run(try participant.receive(remote, at: loop.now))
+                node.run(try node.participant.receive(remote, at: node.loop.now))
             }
         } catch {
-            counters[.mergesRefused] += 1
+            node.counters[.mergesRefused] += 1
             throw error
         }
         guard !remote.userState.isEmpty else { return }
-        if let outputs = serf?.merge(userState: remote.userState, at: loop.now) { run(outputs) }
-        settings.hooks.mergeRemoteState?(remote.userState, remote.join)
+        node.serf.merge(userState: remote.userState)
+        node.settings.hooks.mergeRemoteState?(remote.userState, remote.join)
     }
 
     /// Merges the state of a peer's request, after the answer has been sent.
@@ -86,11 +90,13 @@ extension NodeLoop {
         do throws(MergeRefusal) {
             try merge(remote, size: size, from: peer)
             // A regular push/pull brings the whole cluster too.
-            let hasPeers = participant.count(of: .alive) > 1 && !remote.nodes.isEmpty
-            if remote.join || hasPeers, !isOwn(remote) { markJoined() }
+            let hasPeers = node.participant.count(of: .alive) > 1 && !remote.nodes.isEmpty
+            if remote.join || hasPeers, !isOwn(remote) { node.joins.markJoined() }
         } catch {
-            guard let suppressed = logLimiter.allows(.mergeRefused, at: loop.now) else { return }
-            logger.warning(
+            guard let suppressed = logLimiter.allows(.mergeRefused, at: node.loop.now) else {
+                return
+            }
+            node.logger.warning(
                 "refused to merge the members of a peer",
                 metadata: [
                     "peer": "\(peer)", "reason": "\(error)", "repeated": "\(suppressed)",
@@ -99,30 +105,15 @@ extension NodeLoop {
         }
     }
 
-    // MARK: The limit
-
-    /// Whether one more push/pull may be read.
+    /// Whether a table came from this node itself, through an address that leads back to it.
     ///
-    /// If so, `endPushPull()` follows when it is answered.
+    /// Addresses of services and of port mappings do that.
     ///
-    /// The last of `WireLimits.concurrentPushPulls` is closed without an answer (protocol §6.2).
-    func beginPushPull(with peer: SocketAddress) -> Bool {
-        guard concurrentPushPulls + 1 < WireLimits.concurrentPushPulls else {
-            counters.drop("push-pull-limit")
-            if let suppressed = logLimiter.allows(.pushPullLimit, at: loop.now) {
-                logger.warning(
-                    "too many push/pulls at once; some are refused",
-                    metadata: [
-                        "peer": "\(peer)", "limit": "\(WireLimits.concurrentPushPulls - 1)",
-                        "repeated": "\(suppressed)",
-                    ]
-                )
-            }
-            return false
-        }
-        concurrentPushPulls += 1
-        return true
+    /// Each node lists itself as alive. So a table in which only this node is alive is its own.
+    func isOwn(_ remote: PushPull) -> Bool {
+        let living = remote.nodes.filter { $0.state == MemberState.alive.rawValue }
+        guard living.count == 1, let only = living.first else { return false }
+        return only.name == node.participant.name
+            && only.endpoint == node.participant.local.endpoint
     }
-
-    func endPushPull() { concurrentPushPulls -= 1 }
 }

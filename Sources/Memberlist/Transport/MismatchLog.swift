@@ -9,9 +9,14 @@ import Wire
 ///
 /// The node drops such packets and streams like noise, without an answer. Without these lines an
 /// operator would see only that the node cannot join.
-extension NodeLoop {
+final class MismatchLog {
+    private unowned let node: NodeLoop
+    private var logLimiter = LogRateLimiter()
+
+    init(_ node: NodeLoop) { self.node = node }
+
     /// A peer's packet was dropped.
-    func noteMismatch(of drop: PacketDrop, _ peer: SocketAddress) {
+    func note(_ drop: PacketDrop, from peer: SocketAddress) {
         switch drop {
         case .labelMismatch: logLabel(of: peer, "packet")
         case .encryption(let error): logEncryption(of: peer, "packet", reason: "\(error)")
@@ -20,8 +25,8 @@ extension NodeLoop {
     }
 
     /// A peer's request over a stream was refused.
-    func noteMismatch(of error: StreamError, _ peer: SocketAddress) {
-        if silence.isWatching { noteUnreadable(error, from: Endpoint(peer)) }
+    func note(_ error: StreamError, from peer: SocketAddress) {
+        node.evidence.noteUnreadable(error, from: Endpoint(peer))
         switch error {
         case .labelMismatch: logLabel(of: peer, "stream")
         case .encrypted, .unencrypted, .encryption:
@@ -31,9 +36,9 @@ extension NodeLoop {
     }
 
     /// A request of this node over a stream has failed.
-    func noteMismatch(of failure: StreamFailure, _ peer: SocketAddress) {
+    func note(_ failure: StreamFailure, from peer: SocketAddress) {
         switch failure {
-        case .malformed(let error): noteMismatch(of: error, peer)
+        case .malformed(let error): note(error, from: peer)
         case .refused: logFailure(.refusedByPeer, "a peer refused our message", failure, peer)
         case .closedBeforeReply:
             // A peer with another label closes without an answer (protocol §6.1). So does one that
@@ -44,15 +49,15 @@ extension NodeLoop {
     }
 
     private func logFailure(
-        _ topic: LogRateLimiter.Topic,
+        _ subject: LogRateLimiter.Subject,
         _ message: Logger.Message,
         _ failure: StreamFailure,
         _ peer: SocketAddress
     ) {
-        guard let suppressed = logLimiter.allows(topic, at: loop.now) else { return }
+        guard let suppressed = logLimiter.allows(subject, at: node.loop.now) else { return }
         // The sentence can quote a long text of the peer.
         let reason = failure.sentence.prefix(200)
-        logger.notice(
+        node.logger.notice(
             message,
             metadata: [
                 "peer": "\(peer)", "reason": "\(reason)", "repeated": "\(suppressed)",
@@ -61,16 +66,18 @@ extension NodeLoop {
     }
 
     private func logLabel(of peer: SocketAddress, _ carrier: String) {
-        guard let suppressed = logLimiter.allows(.labelDiffers, at: loop.now) else { return }
-        logger.notice(
+        guard let suppressed = logLimiter.allows(.labelDiffers, at: node.loop.now) else { return }
+        node.logger.notice(
             "a peer's label differs from ours",
             metadata: ["peer": "\(peer)", "by": "\(carrier)", "repeated": "\(suppressed)"]
         )
     }
 
     private func logEncryption(of peer: SocketAddress, _ carrier: String, reason: String) {
-        guard let suppressed = logLimiter.allows(.encryptionDiffers, at: loop.now) else { return }
-        logger.notice(
+        guard let suppressed = logLimiter.allows(.encryptionDiffers, at: node.loop.now) else {
+            return
+        }
+        node.logger.notice(
             "a peer's encryption differs from ours",
             metadata: [
                 "peer": "\(peer)", "by": "\(carrier)", "reason": "\(reason)",
@@ -80,30 +87,9 @@ extension NodeLoop {
     }
 }
 
-extension NodeLoop {
-    /// Warns if the address that this node has found out is that of a bridge without a way to other
-    /// machines.
-    ///
-    /// That is so if the machine has no other private address, or does not have it yet.
-    func warnOfBridge() {
-        guard settings.advertiseAddress == nil, packets.address.isWildcard,
-            var host = advertised.socketAddress
-        else { return }
-        host.port = 0
-        let own = InterfaceAddress.all().first { $0.address == host }
-        guard let own, own.isBridge,
-            !DefaultRoute.all().contains(where: { $0.interface == own.interface })
-        else { return }
-        logger.warning(
-            "the advertised address belongs to a bridge; other machines may not reach it",
-            metadata: ["address": "\(advertised.text)"]
-        )
-    }
-}
-
-/// Limits the log to one line a minute about each topic, whatever peers do.
+/// Limits the log to one line a minute about each subject, whatever peers do.
 struct LogRateLimiter {
-    enum Topic: Hashable {
+    enum Subject: Hashable {
         case encryptionDiffers
         case labelDiffers
         case closedBeforeReply
@@ -116,15 +102,15 @@ struct LogRateLimiter {
 
     static let interval = Duration.seconds(60)
 
-    private var last: [Topic: (at: Instant, suppressed: Int)] = [:]
+    private var last: [Subject: (at: Instant, suppressed: Int)] = [:]
 
     /// Returns how many lines were suppressed since the last one; `nil` if this one is, too.
-    mutating func allows(_ topic: Topic, at now: Instant) -> Int? {
-        if let last = last[topic], now - last.at < Self.interval {
-            self.last[topic]?.suppressed += 1
+    mutating func allows(_ subject: Subject, at now: Instant) -> Int? {
+        if let last = last[subject], now - last.at < Self.interval {
+            self.last[subject]?.suppressed += 1
             return nil
         }
-        defer { last[topic] = (now, 0) }
-        return last[topic]?.suppressed ?? 0
+        defer { last[subject] = (now, 0) }
+        return last[subject]?.suppressed ?? 0
     }
 }

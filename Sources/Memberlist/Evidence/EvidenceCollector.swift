@@ -6,54 +6,65 @@ import Reactor
 import Wire
 import WireSecurity
 
-/// Tells `NodeSettings.news` what led to the changes of other members.
-extension NodeLoop {
+/// Tells the node's delegate what led to the changes of other members.
+final class EvidenceCollector {
+    private unowned let node: NodeLoop
+    /// Members that do not answer, and what packets say of them.
+    private(set) var silence = SilentMembers()
+    private var unreadable = UnreadablePackets()
+    private var mergePeer: MergePeer?
+
+    init(_ node: NodeLoop) { self.node = node }
+
     /// Turns a participant's evidence into an observation, and adds what only sockets know.
     func observe(_ evidence: Evidence) {
         let name = evidence.name
         switch evidence.fact {
         case .pingMissed:
-            silence.miss(name, at: evidence.endpoint, now: loop.now)
+            silence.miss(name, at: evidence.endpoint, now: node.loop.now)
             let source = evidence.endpoint.unmapped
-            if let contact = unreadable.contact(from: source, at: loop.now) {
+            if let contact = unreadable.contact(from: source, at: node.loop.now) {
                 hear(contact, of: name)
             }
         case .answeredLate:
             silence.remove(name)
-            published.latestProbes.addLateAnswer(
+            node.published.latestProbes.addLateAnswer(
                 of: name.text,
-                atUnixMilliseconds: wallClock.unixMilliseconds(at: loop.now)
+                atUnixMilliseconds: node.wallClock.unixMilliseconds(at: node.loop.now)
             )
         case .probeMissed(let probe, let isUpdate):
             let missed = silence.report(MissedProbe(probe, isUpdate: isUpdate), of: name)
-            tell(.probeMissed(missed), of: name, at: evidence.endpoint)
+            report(.probeMissed(missed), of: name, at: evidence.endpoint)
         case .accused(let accuser):
             let accuser = accuser.isEmpty ? nameOfMergePeer() : accuser.text
-            tell(.accused(by: accuser), of: name, at: evidence.endpoint)
+            report(.accused(by: accuser), of: name, at: evidence.endpoint)
         case .suspicionExpired(let duration, let confirmations):
             let fact = MemberObservation.Fact.suspicionExpired(
                 after: duration,
                 confirmations: confirmations
             )
-            tell(fact, of: name, at: evidence.endpoint)
+            report(fact, of: name, at: evidence.endpoint)
         case .declaredDead(let accuser):
-            tell(.declaredDead(by: accuser.text), of: name, at: evidence.endpoint)
+            report(.declaredDead(by: accuser.text), of: name, at: evidence.endpoint)
         case .refuted:
             silence.refute(name)
-            tell(.refuted, of: name, at: evidence.endpoint)
+            report(.refuted, of: name, at: evidence.endpoint)
         }
     }
 
-    func tell(_ fact: MemberObservation.Fact, of name: MemberName, at endpoint: Endpoint) {
-        guard let news = settings.news else { return }
+    func report(_ fact: MemberObservation.Fact, of name: MemberName, at endpoint: Endpoint) {
+        guard let delegate = node.delegate else { return }
         let observation = MemberObservation(
             name: name.text,
-            address: zones.text(of: endpoint),
-            atUnixMilliseconds: wallClock.unixMilliseconds(at: loop.now),
+            address: node.zones.text(of: endpoint),
+            atUnixMilliseconds: node.wallClock.unixMilliseconds(at: node.loop.now),
             fact: fact
         )
-        news(.observed(observation))
+        delegate.receive(.observed(observation))
     }
+
+    /// Ends the watch of a member that has answered, has left, or was removed.
+    func forget(_ name: MemberName) { if silence.isWatching { silence.remove(name) } }
 
     // MARK: Packets of silent members
 
@@ -62,6 +73,7 @@ extension NodeLoop {
     /// Pings name their sender and its address. If they come from another address, the sender
     /// advertises one that does not reach it, or is behind NAT.
     func noteContact(in messages: [Message], from source: Endpoint) {
+        guard silence.isWatching else { return }
         if !messages.isEmpty, let name = silence.name(at: source) {
             if silence[name]?.contact == MissedProbe.Contact.none, isShared(source, by: name) {
                 silence.share(name)
@@ -78,32 +90,33 @@ extension NodeLoop {
             guard let entry = silence[sender], entry.endpoint == advertised.unmapped,
                 entry.endpoint != source
             else { continue }
-            hear(.heardFrom(zones.text(of: source)), of: sender)
+            hear(.heardFrom(node.zones.text(of: source)), of: sender)
         }
     }
 
     /// Notes a packet that cannot be read because of its key or label.
     func noteUnreadable(_ drop: PacketDrop, from source: Endpoint) {
-        guard settings.news != nil else { return }
+        guard node.delegate != nil else { return }
         let contact: MissedProbe.Contact
         switch drop {
         case .labelMismatch: contact = .otherLabel
         case .encryption: contact = .otherKey
         // Without keys, the version of an encrypted packet looks like the type of a ping.
         case .malformed(.ping, _), .malformed(.indirectPing, _):
-            guard keyring.isEmpty else { return }
+            guard node.keyring.isEmpty else { return }
             contact = .otherKey
         default: return
         }
-        unreadable.note(contact, from: source, at: loop.now)
+        unreadable.note(contact, from: source, at: node.loop.now)
         if silence.isWatching, let name = silence.name(at: source) { hear(contact, of: name) }
     }
 
     /// Notes a request or an answer over a stream that cannot be read, like such a packet.
     ///
-    /// A restarted member with another key knows nobody to send packets to. It only dials its join
+    /// A restarted member with another key knows no member to send packets to. It only dials its join
     /// list, from ports that say nothing, and answers pings over streams.
     func noteUnreadable(_ error: StreamError, from source: Endpoint) {
+        guard silence.isWatching else { return }
         let contact: MissedProbe.Contact
         switch error {
         case .labelMismatch: contact = .otherLabel
@@ -112,28 +125,28 @@ extension NodeLoop {
         }
         if let name = silence.name(at: source) { return hear(contact, of: name) }
         guard let name = silence.name(atAddress: source.address),
-            silence[name]?.contact != contact, !hasResident(source.address)
+            silence[name]?.contact != contact, !hasLivingMember(source.address)
         else { return }
         hear(contact, of: name)
     }
 
     /// Whether a living member has this address, with any port.
-    private func hasResident(_ address: AddressBytes) -> Bool {
-        participant.members.contains { member in
+    private func hasLivingMember(_ address: AddressBytes) -> Bool {
+        node.participant.members.contains { member in
             member.state == .alive && member.endpoint.address.unmapped == address
         }
     }
 
     private func hear(_ contact: MissedProbe.Contact, of name: MemberName) {
         guard let endpoint = silence[name]?.endpoint,
-            let probe = silence.hear(contact, of: name, at: loop.now)
+            let probe = silence.hear(contact, of: name, at: node.loop.now)
         else { return }
-        tell(.probeMissed(probe), of: name, at: endpoint)
+        report(.probeMissed(probe), of: name, at: endpoint)
     }
 
     /// Whether another living member than `name` has this address.
     private func isShared(_ endpoint: Endpoint, by name: MemberName) -> Bool {
-        participant.members.contains { member in
+        node.participant.members.contains { member in
             (member.state == .alive || member.state == .suspect) && member.name != name
                 && member.endpoint.unmapped == endpoint
         }
@@ -141,25 +154,30 @@ extension NodeLoop {
 
     // MARK: Accusations in a table
 
+    /// Names the peer whose member table is being merged; `nil` after the merge.
+    func attributeAccusations(to peer: SocketAddress?) {
+        mergePeer = peer.map { MergePeer(address: $0) }
+    }
+
     /// The name of the member whose table is being merged; its address if that is not certain.
     private func nameOfMergePeer() -> String {
         guard let peer = mergePeer else { return "" }
         if let name = peer.name { return name }
         let endpoint = Endpoint(peer.address)
-        let there = participant.members.filter { member in
+        let there = node.participant.members.filter { member in
             member.endpoint.address.unmapped == endpoint.address
-                && member.name != participant.name
+                && member.name != node.participant.name
         }
         let member = there.first { $0.endpoint.unmapped == endpoint }
         let name = member ?? (there.count == 1 ? there.first : nil)
-        let text = name?.name.text ?? zones.text(of: endpoint)
+        let text = name?.name.text ?? node.zones.text(of: endpoint)
         mergePeer?.name = text
         return text
     }
 }
 
 /// The peer whose member table is being merged.
-struct MergePeer {
+private struct MergePeer {
     let address: SocketAddress
     /// The peer's name, once it was looked up.
     var name: String?

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Logging
 import Membership
 import Reactor
 import Wire
@@ -205,5 +206,26 @@ extension NetworkPrefix {
             address == address.unmapped
         else { return nil }
         self.init(address: Endpoint(address).address, bits: bits)
+    }
+}
+
+extension NodeSockets {
+    /// Warns if the address that this node has found out is that of a bridge without a way to other
+    /// machines.
+    ///
+    /// That is so if the machine has no other private address, or does not have it yet.
+    func warnOfBridge(_ settings: NodeSettings, in logger: Logger) {
+        guard settings.advertiseAddress == nil, packets.address.isWildcard,
+            var host = advertised.socketAddress
+        else { return }
+        host.port = 0
+        let own = InterfaceAddress.all().first { $0.address == host }
+        guard let own, own.isBridge,
+            !DefaultRoute.all().contains(where: { $0.interface == own.interface })
+        else { return }
+        logger.warning(
+            "the advertised address belongs to a bridge; other machines may not reach it",
+            metadata: ["address": "\(advertised.text)"]
+        )
     }
 }

@@ -9,12 +9,20 @@ import Wire
 ///
 /// `send(_:_:)` finds the recipients and chooses how each copy travels: by lane, by a stream of its
 /// own, as a packet, or within this node. `OutgoingMessage` keeps the state of the copies.
-extension NodeLoop {
+final class MessageSender {
+    private unowned let node: NodeLoop
+    let streams: StreamSends
+
+    init(_ node: NodeLoop) {
+        self.node = node
+        streams = StreamSends(node)
+    }
+
     /// The largest payload of one packet: the packet's size less the type byte, the checksum, the
     /// label and the encryption.
-    var bestEffortLimit: Int {
-        participant.settings.udpBufferSize - 1 - Checksum.headerBytes
-            - framing.packetEncoder.overhead
+    private var bestEffortLimit: Int {
+        node.participant.settings.udpBufferSize - 1 - Checksum.headerBytes
+            - node.framing.packetEncoder.overhead
     }
 
     /// Sends one message, and calls `completion` once, perhaps before this returns.
@@ -32,31 +40,31 @@ extension NodeLoop {
             return completion(.failure(error))
         }
         guard hasRoom(for: recipients, bytes: order.payload.count) else {
-            counters.drop("relay-overloaded")
+            node.counters.drop("relay-overloaded")
             return completion(.failure(.overloaded))
         }
-        let message = OutgoingMessage(order, to: recipients, on: self) { completion(.success($0)) }
+        let message = OutgoingMessage(order, to: recipients, on: node) { completion(.success($0)) }
         lazy var packet = Message.user(order.payload).encoded()
         for (index, recipient) in recipients.enumerated() {
             let copy = MessageCopy(message: message, index: index)
             switch recipient.path {
             case .lane: sendByLane(copy)
-            case .stream: queueForStream(copy)
+            case .stream: streams.queue(copy)
             case .packet:
-                counters.messages.add(.sent, .packet, .user)
-                queue(
-                    framing.packetEncoder.encode(packet, checksum: recipient.takesChecksum),
+                node.counters.messages.add(.sent, .packet, .user)
+                node.packets.queue(
+                    node.framing.packetEncoder.encode(packet, checksum: recipient.takesChecksum),
                     to: recipient.endpoint,
                     for: copy
                 )
             case .local:
-                deliver(order.payload, from: nil, by: .local)
+                node.dispatcher.deliver(order.payload, from: nil, by: .local)
                 copy.update(.sent)
             }
         }
-        dialWaiting()
+        streams.dialWaiting()
         message.startTimer()
-        scheduleFlush()
+        node.scheduleFlush()
     }
 
     /// Whether the queues have room for the whole message.
@@ -66,23 +74,24 @@ extension NodeLoop {
     private func hasRoom(for recipients: [OutgoingMessage.Recipient], bytes: Int) -> Bool {
         if recipients.count == 1 {
             switch recipients[0].path {
-            case .lane: return lanes.hasRoom(bytes, for: recipients[0].name)
-            case .stream where streamSends.isFull(for: recipients[0].endpoint): return false
+            case .lane: return node.lanes.hasRoom(bytes, for: recipients[0].name)
+            case .stream where streams.isFull(for: recipients[0].endpoint): return false
             case .stream, .packet, .local: break
             }
         }
-        let streams = recipients.count { $0.path == .stream }
-        return streams == 0 || streamSends.waiting.count + streams <= StreamSends.waitingLimit
+        let copies = recipients.count { $0.path == .stream }
+        return copies == 0 || streams.waitingCopies + copies <= StreamSends.waitingLimit
     }
 
     private func sendByLane(_ copy: MessageCopy) {
-        guard let member = participant.member(copy.recipient.name), let peer = lanes.peer(member)
-        else { return queueForStream(copy) }
+        guard let member = node.participant.member(copy.recipient.name),
+            let peer = node.lanes.peer(member)
+        else { return streams.queue(copy) }
         do throws(LaneSendError) {
             try peer.send(copy)
-            lanes.counts.messagesSent += 1
+            node.lanes.counts.messagesSent += 1
         } catch {
-            counters.drop("message-overloaded")
+            node.counters.drop("message-overloaded")
             copy.update(.failed, .overloaded)
         }
     }
@@ -90,9 +99,9 @@ extension NodeLoop {
     /// Sends copies over streams whose lane ended before it had written them.
     func sendByStream(_ copies: [MessageCopy]) {
         guard !copies.isEmpty else { return }
-        for copy in copies { queueForStream(copy) }
-        dialWaiting()
-        scheduleFlush()
+        for copy in copies { streams.queue(copy) }
+        streams.dialWaiting()
+        node.scheduleFlush()
     }
 
     /// Completes a message whose deadline has come, and fails its copies that are not written.
@@ -101,13 +110,11 @@ extension NodeLoop {
         {
             let copy = MessageCopy(message: message, index: index)
             // A copy that its lane has written may still arrive, so it has not failed.
-            if recipient.path == .lane, lanes.peers[recipient.name]?.withdraw(copy) != true {
+            if recipient.path == .lane, node.lanes.peers[recipient.name]?.withdraw(copy) != true {
                 continue
             }
             copy.update(.failed, .timedOut)
-            streamSends.waiting.dropFirst(for: recipient.endpoint) {
-                $0.recipient.status != .queued
-            }
+            streams.dropFailedCopies(for: recipient.endpoint)
         }
         message.complete()
     }
@@ -115,12 +122,41 @@ extension NodeLoop {
     /// Counts that a copy has come further than `former`.
     func count(_ delivery: Delivery, after former: DeliveryStatus) {
         guard former == .queued || delivery.failure != nil else { return }
-        counters.outcomes.add(delivery)
+        node.counters.outcomes.add(delivery)
         guard former == .queued else { return }
-        guard delivery.failure == nil else { return counters[.messagesFailed] += 1 }
-        counters[.messagesSent] += 1
-        counters[.messageBytesSent] += UInt64(delivery.bytes)
+        guard delivery.failure == nil else { return node.counters[.messagesFailed] += 1 }
+        node.counters[.messagesSent] += 1
+        node.counters[.messageBytesSent] += UInt64(delivery.bytes)
     }
+
+    /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
+    ///
+    /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
+    /// them, members without lanes get packets of their own: as many as gossip would send.
+    func broadcastToAll(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
+        let others = node.otherMembers()
+        let byLane = others.filter { node.lanes.hasLanes($0) }
+        guard !byLane.isEmpty else { return node.requests.queueBroadcast(payload) }
+        let limit = node.inspect { $0.broadcastLimit }
+        guard payload.count <= limit else { return .failure(.payloadTooLarge(limit: limit)) }
+        var isQueued = byLane.allSatisfy { node.lanes.hasRoom(payload.count, for: $0.name) }
+        if isQueued {
+            var order = SendOrder(to: .named(byLane.map(\.name.text)), payload: payload)
+            order.timeout = Self.broadcastTimeout
+            // A refusal comes before `send` returns.
+            send(order) { if case .failure = $0 { isQueued = false } }
+        }
+        guard isQueued else { return .failure(.queueFull(limit: StreamSends.waitingLimit)) }
+        let byPacket = others.filter { !node.lanes.hasLanes($0) }.shuffled()
+            .prefix(node.inspect { $0.transmitLimit }).map(\.name.text)
+        if !byPacket.isEmpty {
+            send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) { _ in }
+        }
+        return .success(others.count)
+    }
+
+    /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
+    private static let broadcastTimeout = Duration.seconds(60)
 
     // MARK: Recipients
 
@@ -128,14 +164,14 @@ extension NodeLoop {
         of order: SendOrder
     ) throws(SendError) -> [OutgoingMessage.Recipient] {
         guard case .named(let names) = order.recipients else {
-            return otherMembers().map { recipient($0, of: order) }
+            return node.otherMembers().map { recipient($0, of: order) }
         }
         var unknown: [String] = []
         var away: [String] = []
         var found: [OutgoingMessage.Recipient] = []
         var seen: Set<MemberName> = []
         for name in names where names.count == 1 || seen.insert(MemberName(name)).inserted {
-            guard let member = participant.member(MemberName(name)) else {
+            guard let member = node.participant.member(MemberName(name)) else {
                 unknown.append(name)
                 continue
             }
@@ -162,16 +198,9 @@ extension NodeLoop {
     }
 
     private func path(to member: Membership.Member, of order: SendOrder) -> MessagePath {
-        if member.name == participant.name { return .local }
+        if member.name == node.participant.name { return .local }
         guard order.reliable else { return .packet }
         let isSmall = order.payload.count <= LaneLimits.messageBytes
-        return isSmall && lanes.carries(member) ? .lane : .stream
-    }
-
-    /// Every other member that is alive or suspect, sorted by name.
-    func otherMembers() -> [Membership.Member] {
-        participant.members
-            .filter { ($0.state == .alive || $0.state == .suspect) && $0.name != participant.name }
-            .sorted { $0.name < $1.name }
+        return isSmall && node.lanes.carries(member) ? .lane : .stream
     }
 }

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Memberlist
+import Serf
+
+/// Where a gateway's members come from: a node, or something that only watches a cluster.
+///
+/// Nothing here waits. The source tells the gateway of changes through `NodeDelegate`.
+package protocol MemberSource: Sendable {
+    var snapshot: MemberSnapshot { get }
+    /// The version of the snapshot, which costs less to read.
+    var snapshotVersion: UInt64 { get }
+    var readiness: Node.Readiness { get }
+    /// Runs `work` in order with the source's events; it must not block.
+    func perform(_ work: @escaping @Sendable () -> Void)
+}
+
+/// A source that is a member itself, and so can act in its cluster; `Node` documents each method.
+///
+/// In a test it is a script that can report every failure.
+protocol ClusterNode: MemberSource {
+    var hasLanes: Bool { get }
+    var speaksSerf: Bool { get }
+    var latestProbes: LatestProbes { get }
+
+    func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
+    func finishCalls(within limit: Duration) async
+    func leave(timeout: Duration) async throws(LeaveError)
+    func abandon(_ name: String)
+    func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<
+        Int, BroadcastError
+    >
+    func keyring() async -> [[UInt8]]?
+    func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError)
+    func withSerf<Value: Sendable>(
+        _ work: @escaping SerfWork<Value>
+    ) async -> Result<Value, SerfRefusal>?
+    func ask(_ question: Question) async -> Result<AsyncStream<SerfReply>, SerfRefusal>?
+
+    // The callbacks below run on the node's thread, and must not block.
+
+    /// Takes a callback, because a task for each message would slow `POST /send` down.
+    func send(
+        _ order: SendOrder,
+        completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
+    )
+    /// Takes a callback, because the proxy streams the events of its calls.
+    func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle
+    /// Takes a callback, because `GET /healthz` must respond while the pool of tasks is stuck.
+    func report(completion: @escaping @Sendable (NodeReport?) -> Void)
+    /// Takes a callback, because changes are queued under a lock that keeps their order.
+    func updateMetadata(
+        _ bytes: [UInt8],
+        timeout: Duration,
+        completion: @escaping @Sendable (Result<Void, UpdateError>) -> Void
+    )
+}
+
+extension Node: MemberSource, ClusterNode {}

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import HTTPServer
+import Logging
+import Memberlist
+import Messaging
+import Serf
+
+/// The parts of a gateway that need a node: messages, calls, keys, the proxy and the diagnosis.
+final class NodeServices: Sendable {
+    let settings: GatewaySettings
+    let access: NodeAccess
+    let admission: AccessControl
+    let proxyAdmission: AccessControl
+    let proxy: ProxyService?
+    let proxyCounts: ProxyCounts
+    let upgrades = UpgradeLimit()
+    let metadata: MetadataEditor
+    let keys: ClusterKeys
+    let sampler: Sampler
+    let eventsAndQueries: EventsAndQueries
+    /// `nil` without a journal, like the outbox.
+    let consumers: ConsumerQueue?
+    private let outbox: Outbox?
+    private let parts: GatewayParts
+    private let server: ServerReference
+    private let receipts: DeliveryTracker
+    private let idempotency: Idempotency
+    private let counts: NamedCounts
+    private let forgetting: ForgetRoute
+    private let own: SelfRoute
+    private let diagnosis: DiagnosisRoutes
+
+    init(
+        _ settings: GatewaySettings,
+        _ access: NodeAccess,
+        _ parts: GatewayParts,
+        _ admission: AccessControl,
+        _ server: ServerReference,
+        logger: Logger
+    ) {
+        (self.settings, self.access, self.parts) = (settings, access, parts)
+        (self.admission, self.server) = (admission, server)
+        let (feed, journal) = (parts.feed, parts.hooks.journal)
+        proxyAdmission = AccessControl(AccessPolicy(forApplicationsOf: settings))
+        proxy = parts.proxy
+        proxyCounts = proxy?.counts ?? ProxyCounts()
+        metadata = MetadataEditor(access: access)
+        keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
+        sampler = Sampler(
+            members: { access.roster.soFar.snapshot },
+            received: { feed.messagesReceived }
+        )
+        eventsAndQueries = EventsAndQueries(access, feed)
+        consumers = journal.map { ConsumerQueue($0) }
+        receipts = DeliveryTracker(feed: feed)
+        outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
+        idempotency = Idempotency(journal)
+        counts = NamedCounts(sources: [
+            { server.counts }, { feed.statistics },
+            { [consumers] in consumers?.statistics ?? ([:], [:]) },
+            { [outbox] in outbox?.statistics ?? ([:], [:]) }, { [receipts] in receipts.statistics },
+            { [idempotency] in idempotency.statistics }, { parts.calls.statistics },
+            { [proxyCounts] in (proxyCounts.named, [:]) },
+            { [eventsAndQueries] in eventsAndQueries.statistics },
+        ])
+        forgetting = ForgetRoute(access: access, history: parts.history)
+        own = SelfRoute(
+            access: access,
+            server: server,
+            counts: counts,
+            admission: admission,
+            version: settings.version
+        )
+        diagnosis = DiagnosisRoutes(access, parts, counts: counts, version: settings.version)
+    }
+
+    func add(to routes: inout Router) {
+        let (feed, hooks) = (parts.feed, parts.hooks)
+        forgetting.add(to: &routes)
+        eventsAndQueries.add(to: &routes, keys: idempotency)
+        SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)
+            .add(to: &routes)
+        BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
+        proxyRoute.add(to: &routes)
+        own.add(to: &routes)
+        diagnosis.add(to: &routes)
+        MetricsRoute(
+            access: access,
+            server: server,
+            counts: counts,
+            registry: parts.metrics,
+            version: settings.version
+        ).add(to: &routes)
+        MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
+        ConsumersRoute(consumers: consumers).add(to: &routes)
+        MetaRoute(editor: metadata).add(to: &routes)
+        JoinRoute(access: access).add(to: &routes)
+        LeaveRoute(access: access, finish: eventsAndQueries.finish, whenLeft: hooks.whenLeft)
+            .add(to: &routes)
+        KeysRoute(keys, access: access).add(to: &routes)
+        ProbesRoute(access: access).add(to: &routes)
+        DistancesRoute(access: access).add(to: &routes)
+        SamplesRoute(sampler: sampler).add(to: &routes)
+        BackupRoute(journal: hooks.journal).add(to: &routes)
+        WorkerRoute(work: .calls, broker: parts.calls).add(to: &routes)
+        CallRoute(access: access, broker: parts.calls, admission: admission).add(to: &routes)
+    }
+
+    /// What answers the methods between nodes, by name; other members may read `routes`.
+    func methods(reading routes: Router) -> [String: CallMethod] {
+        var methods: [String: CallMethod] = [:]
+        for method in PeerMethod.allCases {
+            methods[method.rawValue] =
+                switch method {
+                case .deliver: method.answered(by: parts.feed.receiveBatch)
+                case .event: method.answered(by: parts.feed.receiveEvents)
+                case .query: method.answered(by: eventsAndQueries.responder.answer)
+                case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }
+                case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
+                case .view: method.answered(by: diagnosis.exchange.answer)
+                case .forget: method.answered(by: forgetting.answer)
+                case .keys: method.answered(by: keys.answer)
+                case .report: method.answered(by: own.answer)
+                }
+        }
+        return methods
+    }
+
+    /// Answers what another member of a Serf cluster asks for, on the node's thread.
+    func answer(_ output: SerfOutput) {
+        switch output {
+        case .query(let query): eventsAndQueries.responder.take(query)
+        case .changeKeys(let operation, let key, let query): keys.take(operation, key, for: query)
+        default: break
+        }
+    }
+
+    /// Begins the work in the background, and announces the address of the API.
+    func start(on server: Server, _ logger: Logger) {
+        diagnosis.start()
+        outbox?.start()
+        guard settings.announces else { return }
+        let announcement = NodeAdvertisement(
+            hasLanes: settings.hasLanes,
+            listener: server.boundAddress,
+            advertised: access.roster.localMember?.address,
+            speaksTLS: server.speaksTLS
+        )
+        metadata.announce(announcement, logger: logger)
+    }
+
+    /// Sends what has waited for members that are back.
+    func membersChanged() {
+        outbox?.membersChanged()
+        eventsAndQueries.membersChanged()
+    }
+
+    /// Answers the requests that wait for a consumer's messages or for the delivery of a message.
+    func endWaits() {
+        consumers?.endWaits()
+        receipts.endWaits()
+    }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Reactor
+import Synchronization
+
+/// A subject that parked requests and streams wait on, such as the list of members.
+///
+/// Whatever holds the data owns its topic, and wakes it after each change. A topic needs no server,
+/// so it can be made before the routes.
+package final class Topic: Sendable {
+    /// One for each loop on which a session has ever waited for this topic.
+    private let handles = Mutex<[TopicHandle]>([])
+
+    package init() {}
+
+    /// Has all parked requests and streams on this topic check for news; any thread may call this.
+    ///
+    /// Cheap if there are none, or if a wake is already pending.
+    package func wake() {
+        for handle in handles.withLock({ $0 }) where handle.claimWake() {
+            handle.loop.post { ($0.resident as? ServerLoop)?.wake(self) }
+        }
+    }
+
+    fileprivate func add(_ handle: TopicHandle) { handles.withLock { $0.append(handle) } }
+}
+
+/// The sessions of one loop that wait on one topic.
+final class TopicWaiters {
+    let topic: Topic
+    /// Whether the next round is for these sessions.
+    var isWoken = false
+    private(set) var sessions: [SessionID: Session] = [:]
+    private let handle: TopicHandle
+
+    init(_ topic: Topic, on loop: LoopRemote) {
+        self.topic = topic
+        handle = TopicHandle(loop)
+        topic.add(handle)
+    }
+
+    func add(_ session: Session) {
+        sessions[session.id] = session
+        handle.hasWaiters.store(true, ordering: .sequentiallyConsistent)
+    }
+
+    /// Returns whether the session was waiting.
+    func remove(_ session: Session) -> Bool {
+        guard sessions.removeValue(forKey: session.id) != nil else { return false }
+        if sessions.isEmpty { handle.hasWaiters.store(false, ordering: .sequentiallyConsistent) }
+        return true
+    }
+
+    /// Returns the sessions to look at; a change from now on wakes the loop again.
+    func beginRound() -> some Sequence<Session> {
+        isWoken = false
+        handle.isWakePosted.store(false, ordering: .sequentiallyConsistent)
+        return sessions.values
+    }
+}
+
+/// What other threads know of a `TopicWaiters`.
+///
+/// A session is added before its first look, and a change is made before `claimWake()`. So either
+/// the session sees the change or the other thread sees the session, and the accesses must not be
+/// reordered.
+private final class TopicHandle: Sendable {
+    let loop: LoopRemote
+    let hasWaiters = Atomic<Bool>(false)
+    let isWakePosted = Atomic<Bool>(false)
+
+    init(_ loop: LoopRemote) { self.loop = loop }
+
+    /// Whether the caller has to wake the loop: sessions wait, and no other thread has woken it.
+    func claimWake() -> Bool {
+        hasWaiters.load(ordering: .sequentiallyConsistent)
+            && !isWakePosted.exchange(true, ordering: .sequentiallyConsistent)
+    }
+}
+
+/// The parked requests and the streams of one loop; any thread may read the numbers.
+final class WaitCounts: Sendable {
+    private let parkedCount = Atomic<Int>(0)
+    private let streamCount = Atomic<Int>(0)
+
+    var parked: Int { parkedCount.load(ordering: .sequentiallyConsistent) }
+    var streams: Int { streamCount.load(ordering: .sequentiallyConsistent) }
+
+    func add(_ change: Int, isStream: Bool) {
+        if isStream {
+            streamCount.add(change, ordering: .sequentiallyConsistent)
+        } else {
+            parkedCount.add(change, ordering: .sequentiallyConsistent)
+        }
+    }
+}

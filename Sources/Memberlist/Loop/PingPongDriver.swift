@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import JSONText
+import Logging
+import Membership
+import Messaging
+import Reactor
+import Wire
+
+/// Plays pingd's ping/pong demo on the node's thread.
+final class PingPongDriver {
+    private unowned let node: NodeLoop
+    private let transcript: @Sendable (String) -> Void
+    private var game: PingPong
+
+    init(_ node: NodeLoop, _ settings: PingPongSettings) {
+        self.node = node
+        transcript = settings.transcript
+        let rules = ConversationSettings(interval: settings.interval, answers: settings.answers)
+        game = PingPong(settings: rules, at: node.loop.now)
+    }
+
+    var nextDeadline: Instant? { game.nextDeadline }
+
+    func begin() { game.start(at: node.loop.now) }
+
+    func advance(to now: Instant) { carryOut(game.advance(to: now)) }
+
+    func receive(_ payload: [UInt8]) { carryOut(game.receive(payload, at: node.loop.now)) }
+
+    /// Carries out the outputs of the ping/pong game.
+    private func carryOut(_ outputs: [ConversationOutput]) {
+        for output in outputs {
+            switch output {
+            case .received(let message): transcript("received msg: \(message)")
+            case .sendToAllOthers(let payload, let message):
+                for member in node.otherMembers() {
+                    let name = PrintableText.escaping(member.name.text)
+                    transcript("send to \(name) msg: \(message)")
+                }
+                let order = SendOrder(to: .everyoneElse, payload: payload)
+                node.sender.send(order) { [logger = node.logger] result in
+                    guard case .success(let deliveries) = result else { return }
+                    for delivery in deliveries where delivery.failure != nil {
+                        logger.info(
+                            "ping/pong message not sent",
+                            metadata: ["to": "\(delivery.recipient)"]
+                        )
+                    }
+                }
+            // `EventDispatcher` has handed the message to the application already.
+            case .inbox: break
+            }
+        }
+        node.scheduleFlush()
+    }
+}
+
+/// The settings of the ping/pong game.
+package struct PingPongSettings: Sendable {
+    /// How often the node sends a ping to all other members; `nil` for never.
+    package var interval: Duration?
+    /// Whether the node answers a ping with a pong to all other members.
+    package var answers: Bool
+    /// Receives each line of the transcript on the node's thread; it must not block.
+    package var transcript: @Sendable (String) -> Void
+
+    package init(
+        interval: Duration?,
+        answers: Bool,
+        transcript: @escaping @Sendable (String) -> Void
+    ) {
+        self.interval = interval
+        self.answers = answers
+        self.transcript = transcript
+    }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Messaging
+import Reactor
+package import Serf
+
+/// The program around a node, as the node sees it; the gateway is one.
+///
+/// The node gets its delegate at the start, so the delegate misses nothing. All methods run on the
+/// node's thread, in order, and must not block.
+package protocol NodeDelegate: Sendable {
+    /// Members from before a restart, each with its `ip:port`.
+    ///
+    /// From the start on they are asked whether they live, like members that died. If the join list
+    /// is empty, the node is ready without having reached one of them.
+    var formerMembers: [(name: String, address: String)] { get }
+    /// The Lamport time after the latest Serf event that an earlier run has delivered.
+    var nextSerfEventTime: UInt64? { get }
+    /// The settings of the ping/pong game; `nil` turns it off.
+    var pingPong: PingPongSettings? { get }
+    /// Whether the delegate acknowledges the messages of lanes, each by its `ManualAcknowledgement`.
+    ///
+    /// Otherwise a message is acknowledged when `receive(_:)` returns.
+    var acknowledgesMessages: Bool { get }
+
+    /// Returns the last position of a peer's messages that is stored, when a lane begins.
+    func storedPosition(of peer: String) -> LanePosition?
+    /// Returns what answers the calls of a method; `nil` for an unknown method.
+    func method(named name: String) -> CallMethod?
+    func receive(_ event: NodeEvent)
+    /// The node has published a new snapshot, or its readiness has changed.
+    func didPublish()
+    /// The node reports what it has counted, every 10 s.
+    func didMeasure(_ activity: NodeActivity)
+}
+
+/// An event for a `NodeDelegate`.
+package enum NodeEvent: Sendable {
+    case changed(MemberEvent, isSelf: Bool)
+    /// The member of this name has been dead for `NodeSettings.reconnectTimeout`.
+    case abandoned(String)
+    /// The node has learnt something about a member's health; the facts that led to a change come
+    /// before it.
+    case observed(MemberObservation)
+    /// A member of a Serf cluster has sent something to applications, or asks for something.
+    case serf(SerfOutput)
+    /// A message has arrived.
+    ///
+    /// `isGossip` is set if the message shared its packet with others, as broadcasts do: it may
+    /// then be a repetition. `acknowledgement` is set if the sender keeps the message until then
+    /// (`NodeDelegate.acknowledgesMessages`).
+    case received(ReceivedMessage, isGossip: Bool, acknowledgement: ManualAcknowledgement? = nil)
+}
+
+/// Acknowledges a message that came over a lane; any thread may do so, once.
+///
+/// The sender keeps the message until then. While no message is acknowledged, a lane delivers at
+/// most one window of them, so the receiver never has to store more.
+package struct ManualAcknowledgement: Sendable {
+    /// Identifies the message among all messages of its sender.
+    package let receipt: LanePosition
+    /// The sender's name.
+    package let peer: String
+    private let node: LoopRemote
+
+    init(_ receipt: LanePosition, of peer: String, on node: LoopRemote) {
+        self.receipt = receipt
+        self.peer = peer
+        self.node = node
+    }
+
+    /// Says that the message, and each earlier one of its sender, is stored.
+    package func acknowledge() {
+        node.postToNode { [receipt, peer] in $0.lanes.accept(through: receipt, from: peer) }
+    }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import Logging
+import TestSupport
+import Testing
+
+@testable import Gateway
+@testable import Memberlist
+
+/// A gateway whose members come from something that is no node.
+@Suite(.scoped) struct MemberSourceTests {
+    private final class Source: MemberSource {
+        let members = Watched([Member("db")])
+        let readiness = Node.Readiness(wantsToJoin: false, hasJoined: true, isLeaving: false)
+
+        var snapshot: MemberSnapshot {
+            let members = members.value
+            return MemberSnapshot(version: UInt64(members.count), localName: "", members: members)
+        }
+        var snapshotVersion: UInt64 { snapshot.version }
+
+        func perform(_ work: @escaping @Sendable () -> Void) { work() }
+    }
+
+    @Test func `it serves the members and their changes, and no route that acts`() async throws {
+        var settings = GatewaySettings(version: "1")
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
+        let (source, parts) = (Source(), GatewayParts(feed: Feed()))
+        let services = GatewayServices(settings, source: source, parts, logger: .silent)
+        let gateway = try Gateway.start(services)
+        TestScope.atEnd { await gateway.shutdown(grace: .zero) }
+        let served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+        let before: MembersBody = try served.ask("GET /members").decoded()
+        #expect(before.members.map(\.name) == ["db"])
+
+        let waiting = try served.open("GET /members?after=\(before.version)&wait=5m")
+        source.members.update { $0.append(Member("web")) }
+        services.receive(.changed(.joined(Member("web")), isSelf: false))
+        services.didPublish()
+        let after: MembersBody = try waiting.lastResponse().decoded()
+        #expect(after.members.map(\.name) == ["db", "web"])
+        #expect(try served.ask("GET /history").body.contains("web"))
+        for path in ["/healthz", "/readyz", "/owner?key=a", "/sd/prometheus?port=1"] {
+            #expect(try served.ask("GET \(path)").status == 200, "\(path)")
+        }
+        #expect(try served.post(#"{"text":"a"}"#).status == 404)
+    }
+}
