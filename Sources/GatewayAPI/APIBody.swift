@@ -3,9 +3,16 @@
 package import JSONText
 
 /// A JSON body of the API: the gateway writes it, and pingctl decodes the same type.
-package protocol APIBody: Decodable, Equatable, Sendable {
-    /// Writes the members in the order in which people read them.
+///
+/// A body needs only its properties. They are written in the order of their declaration, without
+/// those that are `nil`, with a `Double` rounded to thousandths and a dictionary sorted by key.
+package protocol APIBody: Codable, Equatable, Sendable {
+    /// Writes the body; implement it only for other bytes, or where `BodyEncoder` is too slow.
     func write(to json: inout JSONWriter)
+}
+
+extension APIBody {
+    package func write(to json: inout JSONWriter) { BodyEncoder.write(self, to: &json) }
 }
 
 /// Bodies within a body; `nil` leaves the member out.

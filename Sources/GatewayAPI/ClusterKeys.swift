@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import JSONText
-
 /// The answer of `/keys?scope=cluster`: what each member has done, or which keys it has.
 package struct ClusterKeysBody: APIBody {
     /// How a member has answered; a client must accept others.
@@ -29,16 +27,6 @@ package struct ClusterKeysBody: APIBody {
             self.name = name
             self.status = status
         }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("name", name)
-            json.member("status", status)
-            json.member("keys", keys)
-            json.member("saved", saved)
-            json.member("reason", reason)
-            json.closeObject()
-        }
     }
 
     /// The name of the key that was installed, used or removed; `nil` for a list.
@@ -58,15 +46,5 @@ package struct ClusterKeysBody: APIBody {
         self.members = members
         self.dead = dead
         self.left = left
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("id", id)
-        json.member("complete", complete)
-        json.member("members", members)
-        json.member("dead", dead)
-        json.member("left", left ?? [])
-        json.closeObject()
     }
 }

@@ -14,21 +14,13 @@ package struct CoordinatesBody: APIBody {
         package var name: String
         /// The round trip from this node in milliseconds; `nil` for this node itself.
         package var rttMs: Double?
-        /// The member's place; `nil` outside a Serf cluster.
+        /// The member's network coordinate; `nil` outside a Serf cluster.
         package var coordinate: CoordinateBody?
 
         package init(name: String, rttMs: Double?, coordinate: CoordinateBody? = nil) {
             self.name = name
             self.rttMs = rttMs
             self.coordinate = coordinate
-        }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("name", name)
-            json.member("rttMs", rttMs)
-            json.member("coordinate", coordinate)
-            json.closeObject()
         }
     }
 
@@ -44,19 +36,11 @@ package struct CoordinatesBody: APIBody {
         self.estimated = estimated
         self.members = members
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("self", localName)
-        json.member("estimated", estimated)
-        json.member("members", members)
-        json.closeObject()
-    }
 }
 
 /// A member's network coordinate, as Serf has it; all numbers are seconds.
 package struct CoordinateBody: APIBody {
-    /// A place in 8 dimensions.
+    /// A point in 8 dimensions.
     package var vector: [Double]
     package var height: Double
     /// How wrong the coordinate may be: 0 is sure.
@@ -70,6 +54,7 @@ package struct CoordinateBody: APIBody {
         self.adjustment = adjustment
     }
 
+    /// Written by hand, because thousandths of a second are too coarse.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.key("vector")
@@ -87,7 +72,7 @@ package struct CoordinateBody: APIBody {
 }
 
 extension JSONWriter {
-    /// Writes a number with all its digits; one that JSON has no words for becomes 0.
+    /// Writes a number with all its digits; infinity and NaN become 0.
     fileprivate mutating func number(_ value: Double) {
         raw(Array("\(value.isFinite ? value : 0)".utf8)[...])
     }
@@ -109,15 +94,5 @@ package struct RoundTripBody: APIBody {
         self.rttMs = rttMs
         self.estimated = estimated
         self.at = at
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("from", from)
-        json.member("to", to)
-        json.member("rttMs", rttMs)
-        json.member("estimated", estimated)
-        json.member("at", at)
-        json.closeObject()
     }
 }

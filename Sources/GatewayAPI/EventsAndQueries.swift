@@ -26,6 +26,7 @@ package struct UserEventBody: APIBody {
         self.bytes = bytes
     }
 
+    /// Written by hand for speed: every member writes every event.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("at", at)
@@ -56,15 +57,6 @@ package struct EventResultBody: APIBody {
         self.members = members
         self.time = time
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("name", name)
-        json.member("bytes", bytes)
-        json.member("members", members)
-        json.member("time", time)
-        json.closeObject()
-    }
 }
 
 /// What one member has made of a query: an answer, or the reason for a failure.
@@ -86,17 +78,6 @@ package struct QueryAnswerBody: APIBody {
         self.ms = ms
         self.error = error
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("from", from)
-        json.member("ms", ms)
-        json.member("bytes", bytes)
-        json.member("text", text)
-        json.member("base64", base64)
-        json.member("error", error)
-        json.closeObject()
-    }
 }
 
 /// The last line of a streamed answer to `POST /queries/{name}`.
@@ -105,12 +86,6 @@ package struct QueryEndBody: APIBody {
     package var silent: [String]
 
     package init(silent: [String]) { self.silent = silent }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("silent", silent)
-        json.closeObject()
-    }
 }
 
 /// The answer to `POST /queries/{name}` when it is not streamed.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import JSONText
-
 /// The answer to `GET /history`: what has happened to members, the oldest first.
 package struct HistoryBody: APIBody {
     package var entries: [HistoryEntryBody]
@@ -11,13 +9,6 @@ package struct HistoryBody: APIBody {
     package init(entries: [HistoryEntryBody], last: UInt64) {
         self.entries = entries
         self.last = last
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("entries", entries)
-        json.member("last", last)
-        json.closeObject()
     }
 }
 
@@ -61,20 +52,6 @@ package struct HistoryEntryBody: APIBody {
         self.summary = summary
         self.evidence = evidence
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("number", number)
-        json.member("at", at)
-        json.member("type", type)
-        json.member("member", member)
-        json.member("address", address)
-        json.member("incarnation", UInt64(incarnation))
-        json.member("cause", cause)
-        json.member("summary", summary)
-        json.member("evidence", evidence)
-        json.closeObject()
-    }
 }
 
 /// One observation, such as a ping without an answer.
@@ -104,16 +81,6 @@ package struct EvidenceBody: APIBody {
         self.result = result
         self.text = text
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("at", at)
-        json.member("kind", kind)
-        json.member("by", by)
-        json.member("result", result)
-        json.member("text", text)
-        json.closeObject()
-    }
 }
 
 /// The answer to `POST /members/{name}/forget`.
@@ -129,13 +96,5 @@ package struct ForgetBody: APIBody {
         self.name = name
         self.forgotten = forgotten
         self.silent = silent
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("name", name)
-        json.member("forgotten", forgotten)
-        json.member("silent", silent)
-        json.closeObject()
     }
 }

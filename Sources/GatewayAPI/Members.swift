@@ -21,6 +21,7 @@ package struct MembersBody: Decodable, Equatable, Sendable {
             self.left = left
         }
 
+        /// Written by hand for speed, like the rest of `GET /members`.
         package func write(to json: inout JSONWriter) {
             json.openObject()
             json.member("alive", alive)
@@ -106,6 +107,7 @@ package struct VersionsBody: APIBody {
         self.current = current
     }
 
+    /// Written by hand for speed: each member of a list has two.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("min", Int(min))
@@ -146,13 +148,6 @@ package struct ProbesBody: APIBody {
         self.probes = probes
         self.last = last
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("probes", probes)
-        json.member("last", last)
-        json.closeObject()
-    }
 }
 
 /// The latest probe of one member by the node that answers, in `GET /probes`.
@@ -170,14 +165,5 @@ package struct ProbeBody: APIBody {
         self.name = name
         self.at = at
         self.rttMs = rttMs
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("number", number)
-        json.member("name", name)
-        json.member("at", at)
-        json.member("rttMs", rttMs)
-        json.closeObject()
     }
 }

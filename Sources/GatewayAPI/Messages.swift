@@ -31,6 +31,7 @@ package struct MessageBody: APIBody {
         self.bytes = bytes
     }
 
+    /// Written by hand for speed, and because an unknown sender is `null`.
     package func write(to json: inout JSONWriter) { write(to: &json, attempt: nil) }
 
     /// Writes the message as one that a consumer has leased `attempt` times.
@@ -88,16 +89,6 @@ package struct GapBody: APIBody {
         self.init(reason: "forgotten")
         (undelivered, from) = (true, sender)
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("reason", reason)
-        json.member("first", first)
-        json.member("last", last)
-        json.member("undelivered", undelivered)
-        json.member("from", from)
-        json.closeObject()
-    }
 }
 
 /// The answer to `POST /messages/ack`.
@@ -109,16 +100,6 @@ package struct AckResultBody: APIBody {
     package init(acknowledged: Int, unknown: [UInt64]) {
         self.acknowledged = acknowledged
         self.unknown = unknown
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("acknowledged", acknowledged)
-        json.key("unknown")
-        json.openArray()
-        for number in unknown { json.unsigned(number) }
-        json.closeArray()
-        json.closeObject()
     }
 }
 
@@ -172,26 +153,11 @@ package struct ConsumersBody: APIBody {
             self.leased = leased
             self.behind = behind
         }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("name", name)
-            json.member("next", next)
-            json.member("leased", leased)
-            json.member("behind", behind)
-            json.closeObject()
-        }
     }
 
     package var consumers: [Consumer]
 
     package init(consumers: [Consumer]) { self.consumers = consumers }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("consumers", consumers)
-        json.closeObject()
-    }
 }
 
 /// The answer to `GET /messages/dead`, oldest first.
@@ -209,26 +175,11 @@ package struct DeadLettersBody: APIBody {
             self.attempts = attempts
             self.message = message
         }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("number", number)
-            json.member("consumer", consumer)
-            json.member("attempts", attempts)
-            json.member("message", message)
-            json.closeObject()
-        }
     }
 
     package var letters: [Letter]
 
     package init(letters: [Letter]) { self.letters = letters }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("letters", letters)
-        json.closeObject()
-    }
 }
 
 /// A call that an application has leased, in the answer to `GET /rpc/next`.

@@ -78,35 +78,6 @@ package struct SelfBody: APIBody {
         self.counters = counters
         self.queues = queues
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("name", name)
-        json.member("version", version)
-        json.member("address", address)
-        json.member("bind", bind)
-        json.member("http", http)
-        json.member("tls", tls)
-        json.member("uptimeSeconds", uptimeSeconds)
-        json.member("incarnation", UInt64(incarnation))
-        json.member("healthScore", healthScore)
-        json.member("protocol", protocolVersions)
-        json.member("delegate", delegateVersions)
-        json.member("ready", ready)
-        json.member("joined", joined)
-        json.member("leaving", leaving)
-        json.member("permissions", permissions)
-        for (name, counts) in [("counters" as StaticString, counters), ("queues", queues)] {
-            json.key(name)
-            json.openObject()
-            for (name, count) in counts.sorted(by: { $0.key < $1.key }) {
-                json.key(name)
-                json.unsigned(count)
-            }
-            json.closeObject()
-        }
-        json.closeObject()
-    }
 }
 
 /// The answer to `GET /healthz` and `GET /readyz`, with 200 and with 503.
@@ -121,6 +92,7 @@ package struct HealthBody: APIBody {
         self.reason = reason
     }
 
+    /// Written by hand for speed: load balancers ask for it all the time.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("status", status)
@@ -141,14 +113,6 @@ package struct JoinBody: APIBody {
         self.failed = failed
         self.results = results
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("joined", joined)
-        json.member("failed", failed)
-        json.member("results", results)
-        json.closeObject()
-    }
 }
 
 /// The result of one address of `POST /join`.
@@ -166,14 +130,6 @@ package struct JoinResultBody: APIBody {
         self.status = status
         self.error = error
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("address", address)
-        json.member("status", status)
-        json.member("error", error)
-        json.closeObject()
-    }
 }
 
 /// The answer to `POST /leave`.
@@ -184,13 +140,6 @@ package struct LeaveBody: APIBody {
     package var told: Bool
 
     package init(told: Bool) { self.told = told }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("left", left)
-        json.member("told", told)
-        json.closeObject()
-    }
 }
 
 /// The answer of `/keys`: the gossip keyring by the names of its keys.
@@ -208,14 +157,6 @@ package struct KeysBody: APIBody {
             self.primary = primary
             self.bits = bits
         }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("id", id)
-            json.member("primary", primary)
-            json.member("bits", bits)
-            json.closeObject()
-        }
     }
 
     /// The primary first.
@@ -226,13 +167,6 @@ package struct KeysBody: APIBody {
     package init(keys: [Key], saved: Bool) {
         self.keys = keys
         self.saved = saved
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("keys", keys)
-        json.member("saved", saved)
-        json.closeObject()
     }
 }
 

@@ -40,6 +40,7 @@ package struct ProblemBody: APIBody {
         self.retryable = retryable
     }
 
+    /// Written by hand for speed: an overloaded node must refuse requests cheaply.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("type", type)

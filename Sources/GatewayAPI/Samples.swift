@@ -30,6 +30,7 @@ package struct SamplesBody: APIBody {
 
     package init() {}
 
+    /// Written by hand for speed: the columns have thousands of values.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("from", from)

@@ -33,6 +33,7 @@ package struct SendResultBody: APIBody {
         self.results = results
     }
 
+    /// Written by hand for speed: each `POST /send` has one.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("id", id)
@@ -89,6 +90,7 @@ package struct RecipientResultBody: APIBody {
         self.code = code
     }
 
+    /// Written by hand for speed: each copy of a message has one.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("to", to)
@@ -117,6 +119,7 @@ package struct ReceiptBody: APIBody {
         self.result = result
     }
 
+    /// Written by hand for speed: the node's thread writes it.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("at", at)
@@ -139,13 +142,5 @@ package struct BroadcastResultBody: APIBody {
         self.id = id
         self.bytes = bytes
         self.members = members
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("id", id)
-        json.member("bytes", bytes)
-        json.member("members", members)
-        json.closeObject()
     }
 }

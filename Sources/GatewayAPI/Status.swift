@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import JSONText
-
 /// The answer to `GET /status`: whether anything is wrong, as the node sees it.
 package struct StatusBody: APIBody {
     /// The node that answers.
@@ -30,17 +28,6 @@ package struct StatusBody: APIBody {
             self.healthScore = healthScore
             self.ready = ready
         }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("name", name)
-            json.member("version", version)
-            json.member("address", address)
-            json.member("uptimeSeconds", uptimeSeconds)
-            json.member("healthScore", healthScore)
-            json.member("ready", ready)
-            json.closeObject()
-        }
     }
 
     /// Whether there is no finding of severity `error` or `warning`.
@@ -64,16 +51,6 @@ package struct StatusBody: APIBody {
         self.node = node
         self.counts = counts
         self.findings = findings
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("ok", ok)
-        json.member("at", at)
-        json.member("node", node)
-        json.member("counts", counts)
-        json.member("findings", findings)
-        json.closeObject()
     }
 }
 
@@ -111,18 +88,6 @@ package struct FindingBody: APIBody {
         self.advice = advice
         self.evidence = evidence
     }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("code", code)
-        json.member("severity", severity)
-        json.member("member", member)
-        json.member("since", since)
-        json.member("summary", summary)
-        json.member("advice", advice)
-        json.member("evidence", evidence)
-        json.closeObject()
-    }
 }
 
 /// The answer to `GET /doctor`: where the views of several members disagree, and why.
@@ -136,13 +101,6 @@ package struct DoctorBody: APIBody {
         package init(member: String, reason: String) {
             self.member = member
             self.reason = reason
-        }
-
-        package func write(to json: inout JSONWriter) {
-            json.openObject()
-            json.member("member", member)
-            json.member("reason", reason)
-            json.closeObject()
         }
     }
 
@@ -171,16 +129,5 @@ package struct DoctorBody: APIBody {
         self.answered = answered
         self.silent = silent
         self.findings = findings
-    }
-
-    package func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("ok", ok)
-        json.member("at", at)
-        json.member("asked", asked)
-        json.member("answered", answered)
-        json.member("silent", silent)
-        json.member("findings", findings)
-        json.closeObject()
     }
 }

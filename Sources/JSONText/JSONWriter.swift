@@ -61,14 +61,19 @@ package struct JSONWriter {
         var rest = value % 1000
         if rest > 0 {
             bytes.append(UInt8(ascii: "."))
-            var place: UInt64 = 100
+            var divisor: UInt64 = 100
             while rest > 0 {
-                bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest / place))
-                rest %= place
-                place /= 10
+                bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest / divisor))
+                rest %= divisor
+                divisor /= 10
             }
         }
         commaDue = true
+    }
+
+    /// Writes a number rounded to thousandths; a negative or infinite one becomes 0.
+    package mutating func decimal(_ value: Double) {
+        thousandths(UInt64(exactly: (value * 1_000).rounded()) ?? 0)
     }
 
     package mutating func bool(_ value: Bool) { word(value ? "true" : "false") }
@@ -107,14 +112,14 @@ package struct JSONWriter {
     }
 
     private mutating func appendDigits(_ value: UInt64) {
-        var (place, rest): (UInt64, UInt64) = (1, value)
+        var (divisor, rest): (UInt64, UInt64) = (1, value)
         while rest >= 10 {
             rest /= 10
-            place *= 10
+            divisor *= 10
         }
-        while place > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: value / place % 10))
-            place /= 10
+        while divisor > 0 {
+            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: value / divisor % 10))
+            divisor /= 10
         }
     }
 }
@@ -153,11 +158,10 @@ extension JSONWriter {
         unsigned(value)
     }
 
-    /// Writes a number that is not negative, to three places.
     package mutating func member(_ name: StaticString, _ value: Double?) {
         guard let value else { return }
         key(name)
-        thousandths(UInt64(exactly: (value * 1_000).rounded()) ?? 0)
+        decimal(value)
     }
 }
 
