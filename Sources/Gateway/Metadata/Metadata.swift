@@ -8,12 +8,14 @@ import Serf
 /// A member's metadata, when it is a JSON object, or the tags of a member of a Serf cluster.
 struct MemberMetadata {
     /// Deeper metadata is shown as bytes only.
-    private static let maximumDepth = 16
+    static let maximumDepth = 16
     /// The longest `host:port` that is shown.
     private static let maximumAddressBytes = 262
 
     /// The object without white space; Serf's tags become an object of strings.
     let compact: [UInt8]
+    /// The members of that object, in their order.
+    fileprivate let members: [JSONTree.Member]
     /// The address of the member's HTTP API (`"pingd":{"http":"host:port"}`, or `PingdTag`).
     let http: String?
     /// Whether that API speaks TLS (`"pingd":{"tls":true}`).
@@ -32,121 +34,50 @@ struct MemberMetadata {
     }
 
     private init(_ tags: [String: String]) {
-        var json = JSONWriter(capacity: 512)
-        json.openObject()
-        for (name, value) in tags.sorted(by: { $0.key < $1.key }) {
-            json.key(name)
-            json.string(value)
-        }
-        json.closeObject()
-        compact = json.bytes
+        members = tags.sorted { $0.key < $1.key }
+            .map { JSONTree.Member(key: $0.key, value: .string($0.value)) }
+        compact = JSONTree.object(members).bytes
         let tag = tags[PingdTag.name].flatMap { PingdTag($0) }
-        http = tag?.http.flatMap { Self.isPlausible($0) ? $0 : nil }
+        http = Self.plausible(tag?.http)
         speaksTLS = http != nil && tag?.speaksTLS == true
     }
 
     private init?(reading bytes: [UInt8]) throws(JSONError) {
         var reader = JSONReader(bytes, maximumDepth: Self.maximumDepth)
-        guard try reader.kind() == .object else { return nil }
-        let start = reader.offset
-        var (http, speaksTLS): (String?, Bool) = (nil, false)
-        try reader.enterObject()
-        while let key = try reader.nextKey() {
-            if key == "pingd" {
-                (http, speaksTLS) = try Self.address(in: &reader)
-            } else {
-                try reader.skip()
-            }
-        }
-        let end = reader.offset
+        let tree = try JSONTree(in: &reader)
         try reader.finish()
-        compact = reader.compact(start..<end)
-        self.http = http
-        self.speaksTLS = speaksTLS
+        guard case .object(let members) = tree else { return nil }
+        self.members = members
+        // Unlike `tree.bytes`, this keeps the escapes in keys as the member wrote them.
+        compact = reader.compact(bytes.indices)
+        let announced = tree[NodeAdvertisement.key]
+        http = Self.plausible(announced?["http"]?.string)
+        speaksTLS = announced?["tls"] == .true
     }
 
-    private static func address(
-        in reader: inout JSONReader
-    ) throws(JSONError) -> (http: String?, speaksTLS: Bool) {
-        guard try reader.kind() == .object else {
-            try reader.skip()
-            return (nil, false)
-        }
-        var address: String?
-        var speaksTLS = false
-        try reader.enterObject()
-        while let key = try reader.nextKey() {
-            if key == "http", try reader.kind() == .string {
-                let text = try reader.string()
-                address = isPlausible(text) ? text : nil
-            } else if key == "tls", try reader.kind() == .bool {
-                speaksTLS = try reader.bool()
-            } else {
-                try reader.skip()
-            }
-        }
-        return (address, speaksTLS)
-    }
-
-    private static func isPlausible(_ address: String) -> Bool {
-        (1...maximumAddressBytes).contains(address.utf8.count)
-            && address.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+    /// Returns the address if it is short, visible ASCII.
+    private static func plausible(_ address: String?) -> String? {
+        guard let address, (1...maximumAddressBytes).contains(address.utf8.count),
+            address.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+        else { return nil }
+        return address
     }
 
     /// Whether all tag filters match; a filter has the bytes of a key, and the required values.
-    ///
-    /// Reads the metadata once for all tags: a query can name a thousand.
     func hasTags(_ wanted: [[UInt8]: Set<String>]) -> Bool {
-        var reader = JSONReader(compact, maximumDepth: Self.maximumDepth)
-        return (try? Self.hasTags(wanted, in: &reader)) ?? false
-    }
-
-    private static func hasTags(
-        _ wanted: [[UInt8]: Set<String>],
-        in reader: inout JSONReader
-    ) throws(JSONError) -> Bool {
-        var found = 0
-        try reader.enterObject()
-        while let key = try reader.nextKey() {
-            guard let values = wanted[Array(key.utf8)] else {
-                try reader.skip()
-                continue
+        // Walks the tags, not the filters: a query can name a thousand.
+        let matches = members.count { member in
+            guard let values = wanted[Array(member.key.utf8)], let text = member.value.text else {
+                return false
             }
-            guard let text = try text(in: &reader), values == [text] else { return false }
-            found += 1
+            return values == [text]
         }
-        return found == wanted.count
+        return matches == wanted.count
     }
 
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
-        var reader = JSONReader(compact, maximumDepth: Self.maximumDepth)
-        return (try? Self.tags(in: &reader)) ?? []
-    }
-
-    private static func tags(
-        in reader: inout JSONReader
-    ) throws(JSONError) -> [(key: String, text: String)] {
-        var tags: [(key: String, text: String)] = []
-        try reader.enterObject()
-        while let key = try reader.nextKey() {
-            if let text = try text(in: &reader) {
-                tags.append((key, text))
-            } else {
-                try reader.skip()
-            }
-        }
-        return tags
-    }
-
-    /// A tag as text: the characters of a string, or a number, `true` or `false` as spelt.
-    fileprivate static func text(in reader: inout JSONReader) throws(JSONError) -> String? {
-        switch try reader.kind() {
-        case .string: try reader.string()
-        case .number: try reader.number().text
-        case .bool: try reader.bool() ? "true" : "false"
-        case .null, .object, .array: nil
-        }
+        members.compactMap { member in member.value.text.map { (member.key, $0) } }
     }
 }
 
@@ -155,7 +86,7 @@ struct OwnMetadata: Equatable, Sendable {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
     /// The depth that other nodes read (`MemberMetadata`).
-    static let maximumDepth = 16
+    static let maximumDepth: Int = MemberMetadata.maximumDepth
 
     /// Whether the metadata is written as Serf's tags, which are texts (docs/serf-protocol.md §5).
     private let isForSerf: Bool
@@ -166,9 +97,7 @@ struct OwnMetadata: Equatable, Sendable {
     /// Separates the reserved tag from the others; metadata of another form has no tags.
     init(_ bytes: [UInt8]) {
         isForSerf = Tags.exact(bytes) != nil
-        guard let metadata = MemberMetadata(bytes) else { return }
-        var reader = JSONReader(metadata.compact, maximumDepth: Self.maximumDepth)
-        guard case .object(let members)? = try? JSONTree(in: &reader) else { return }
+        let members = MemberMetadata(bytes)?.members ?? []
         tags = members.filter { !$0.isCalled(NodeAdvertisement.key) }
         announced = members.first { $0.isCalled(NodeAdvertisement.key) }?.value
     }
@@ -193,10 +122,7 @@ struct OwnMetadata: Equatable, Sendable {
             let texts = members.map { ($0.key, $0.value.text ?? "") }
             return Tags.encoded(Dictionary(texts, uniquingKeysWith: { $1 }))
         }
-        guard !members.isEmpty else { return [] }
-        var json = JSONWriter(capacity: Self.limitBytes)
-        JSONTree.object(members).write(to: &json)
-        return json.bytes
+        return members.isEmpty ? [] : JSONTree.object(members).bytes
     }
 
     /// The same metadata with other tags.
@@ -245,26 +171,11 @@ struct OwnMetadata: Equatable, Sendable {
     var reservedBytes: Int { bytes.count - bytesOfTagsAlone }
 }
 
-extension JSONTree {
-    /// The value as the text of a tag; `nil` for an object, an array or null.
-    fileprivate var text: String? {
-        guard case .other(let bytes) = self else { return nil }
-        var reader = JSONReader(bytes, maximumDepth: 1)
-        return try? MemberMetadata.text(in: &reader)
-    }
-
-    fileprivate static func string(_ text: String) -> JSONTree {
-        var json = JSONWriter(capacity: 64)
-        json.string(text)
-        return .other(json.bytes)
-    }
-}
-
 /// The reserved tag, with which pingd announces itself: `"pingd":{"v":1,"http":"host:port"}`, or in
 /// a Serf cluster `PingdTag`.
 ///
 /// `v` means that the node has lanes (docs/lane-protocol.md §1). `"tls":true` behind the address
-/// means https; older nodes pass over it.
+/// means https; older nodes ignore it.
 package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name
@@ -319,7 +230,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
         if let http {
             members.append(JSONTree.Member(key: "http", value: .string(http)))
             if speaksTLS {
-                members.append(JSONTree.Member(key: "tls", value: .other(Array("true".utf8))))
+                members.append(JSONTree.Member(key: "tls", value: .true))
             }
         }
         return .object(members)

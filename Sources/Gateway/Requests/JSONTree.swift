@@ -2,8 +2,8 @@
 
 import JSONText
 
-/// A JSON value for merge patches: objects by their members, all other values as they are spelt.
-indirect enum JSONTree: Equatable, Sendable {
+/// A JSON value of metadata or a merge patch: objects by their members, other values as spelt.
+enum JSONTree: Equatable, Sendable {
     struct Member: Equatable, Sendable {
         let key: String
         var value: JSONTree
@@ -30,7 +30,37 @@ indirect enum JSONTree: Equatable, Sendable {
         self = .object(members)
     }
 
-    private var isNull: Bool { self == .other(Array("null".utf8)) }
+    /// The value of an object's member.
+    subscript(key: String) -> JSONTree? {
+        guard case .object(let members) = self else { return nil }
+        return members.first { $0.isCalled(key) }?.value
+    }
+
+    private static let null = JSONTree.other(Array("null".utf8))
+    static let `true` = JSONTree.other(Array("true".utf8))
+
+    static func string(_ text: String) -> JSONTree {
+        var json = JSONWriter(capacity: text.utf8.count + 2)
+        json.string(text)
+        return .other(json.bytes)
+    }
+
+    /// The characters of a string; `nil` for any other value.
+    var string: String? {
+        guard case .other(let bytes) = self else { return nil }
+        var reader = JSONReader(bytes)
+        return try? reader.string()
+    }
+
+    /// The value as the text of a tag: a string's characters, or a number or Boolean as spelt.
+    var text: String? {
+        guard case .other(let bytes) = self, bytes.first != UInt8(ascii: "["), !isNull else {
+            return nil
+        }
+        return string ?? String(decoding: bytes, as: UTF8.self)
+    }
+
+    private var isNull: Bool { self == Self.null }
 
     /// Applies a merge patch to this value (RFC 7396 §2), in time proportional to both.
     func merged(with patch: JSONTree) -> JSONTree {
@@ -40,19 +70,19 @@ indirect enum JSONTree: Equatable, Sendable {
         // `nil` in place of a removed member: to close the gap each time would move all the others.
         var members: [Member?] = present
         // Looked up instead of searched: a patch of 1 MiB has 100,000 keys.
-        let places = Dictionary(
+        let indices = Dictionary(
             present.enumerated().map { (Array($1.key.utf8), $0) },
             uniquingKeysWith: { first, _ in first }
         )
         for change in changes {
-            let place = places.isEmpty ? nil : places[Array(change.key.utf8)]
-            if let place {
-                members[place] =
+            let index = indices.isEmpty ? nil : indices[Array(change.key.utf8)]
+            if let index {
+                members[index] =
                     change.value.isNull
                     ? nil
                     : Member(
-                        key: present[place].key,
-                        value: present[place].value.merged(with: change.value)
+                        key: present[index].key,
+                        value: present[index].value.merged(with: change.value)
                     )
             } else if !change.value.isNull {
                 // Nulls within a new member are dropped as well.
@@ -61,6 +91,13 @@ indirect enum JSONTree: Equatable, Sendable {
             }
         }
         return .object(members.compactMap { $0 })
+    }
+
+    /// The JSON text, without white space.
+    var bytes: [UInt8] {
+        var json = JSONWriter(capacity: 512)
+        write(to: &json)
+        return json.bytes
     }
 
     func write(to json: inout JSONWriter) {
