@@ -12,10 +12,8 @@ extension Router {
         for group: RouteGroup,
         respond: @escaping @Sendable (Request) throws(Problem) -> Response
     ) {
-        on(method, pattern, for: group) { request, _ in
-            do throws(Problem) { return .now(try respond(request)) } catch {
-                return .now(error.response)
-            }
+        on(method, pattern, for: group) { request, responder in
+            Reply(to: responder) { () throws(Problem) in .now(try respond(request)) }
         }
     }
 
@@ -28,8 +26,9 @@ extension Router {
         respond: @escaping @Sendable (Request) async throws(Problem) -> Response
     ) {
         on(method, pattern, for: group) { request, responder in
-            Handling.task(deadline) { () async throws(Problem) in try await respond(request) }
-                .reply(to: responder)
+            Reply(to: responder) {
+                .task(deadline) { () async throws(Problem) in try await respond(request) }
+            }
         }
     }
 
@@ -41,12 +40,15 @@ extension Router {
         handle: @escaping @Sendable (Request) throws(Problem) -> Handling
     ) {
         on(method, pattern, for: group) { request, responder in
-            do throws(Problem) {
-                return try handle(request).reply(to: responder)
-            } catch {
-                return .now(error.response)
-            }
+            Reply(to: responder) { () throws(Problem) in try handle(request) }
         }
+    }
+}
+
+extension Reply {
+    /// Runs a route and starts its work; a `Problem` that either throws becomes the response.
+    init(to responder: Responder, _ route: () throws(Problem) -> Handling) {
+        do { self = try route().start(for: responder) } catch { self = .now(error.response) }
     }
 }
 
@@ -102,14 +104,14 @@ enum Handling: Sendable {
     case stream(Response, ResponseStream)
 
     /// Starts the work, and tells the server how to wait for it.
-    func reply(to responder: Responder) -> Reply {
+    fileprivate func start(for responder: Responder) throws(Problem) -> Reply {
         switch self {
         case .now(let response): return .now(response)
         case .parked(let topic, let time, let check):
             return .parked(on: topic, deadline: time, check: check)
         case .stream(let head, let stream): return .stream(head, stream)
-        case .callback(let deadline, let start):
-            do { try start(responder) } catch { return .now(error.response) }
+        case .callback(let deadline, let work):
+            try work(responder)
             return .later(deadline: deadline.time, onDeadline: deadline.response)
         case .task(let deadline, let work):
             return Self.run(within: deadline, for: responder) { () async throws(Problem) in

@@ -78,11 +78,7 @@ final class Idempotency: Sendable {
         _ work: @Sendable () throws(Problem) -> Handling,
         _ claim: UInt64
     ) async -> Response {
-        let outcome = await Reply.response { responder in
-            do throws(Problem) { return try work().reply(to: responder) } catch {
-                return .now(error.response)
-            }
-        }
+        let outcome = await Reply.response { Reply(to: $0, work) }
         let (response, isInTime) = outcome ?? (Problem.nodeUnresponsive.response, true)
         // After the deadline it is mostly unknown what was done: that response is stored.
         if response.saysNothingWasDone, isInTime || response.fields.contains("Retry-After") {
