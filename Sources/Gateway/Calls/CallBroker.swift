@@ -16,7 +16,7 @@ package final class CallBroker: Sendable {
     private struct State {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
-        var callers: [UInt64: AsyncStream<CallQueue.Ending>.Continuation] = [:]
+        var callers = WaiterTable<UInt64, CallQueue.Ending>()
         var outcomes: [String: UInt64] = [:]
     }
 
@@ -57,14 +57,13 @@ package final class CallBroker: Sendable {
         within timeout: Duration?,
         replyLimit: Int? = nil
     ) async throws(CallError) -> [UInt8] {
-        let (endings, caller) = AsyncStream<CallQueue.Ending>.makeStream()
-        let number = try offer(method, of: member, body, timeout, replyLimit, caller)
-        for await ending in endings {
-            if let error = CallError(ending.status, ending.body) { throw error }
-            return ending.body
+        let (number, endings) = try offer(method, of: member, body, timeout, replyLimit)
+        guard let ending = await endings.next() else {
+            cancel(number)
+            throw .cancelled
         }
-        cancel(number)
-        throw .cancelled
+        if let error = CallError(ending.status, ending.body) { throw error }
+        return ending.body
     }
 
     /// Whether an application asks for calls of this method.
@@ -78,12 +77,11 @@ package final class CallBroker: Sendable {
         of member: String,
         _ body: [UInt8],
         _ timeout: Duration?,
-        _ replyLimit: Int?,
-        _ caller: AsyncStream<CallQueue.Ending>.Continuation
-    ) throws(CallError) -> UInt64 {
+        _ replyLimit: Int?
+    ) throws(CallError) -> (number: UInt64, endings: AsyncStream<CallQueue.Ending>) {
         let now = MonotonicClock.now
         do throws(CallQueue.Refusal) {
-            let number = try state.withLock { state throws(CallQueue.Refusal) in
+            let (number, endings) = try state.withLock { state throws(CallQueue.Refusal) in
                 let number = try state.queue.offer(
                     method,
                     of: member,
@@ -92,12 +90,11 @@ package final class CallBroker: Sendable {
                     replyLimit: replyLimit,
                     now: now
                 )
-                state.callers[number] = caller
-                return number
+                return (number, state.callers.add(number))
             }
             topic.wake()
             setAlarm()
-            return number
+            return (number, endings)
         } catch {
             let (failure, outcome): (CallError, String) =
                 switch error {
@@ -112,7 +109,7 @@ package final class CallBroker: Sendable {
 
     private func cancel(_ number: UInt64) {
         state.withLock { state in
-            guard state.callers.removeValue(forKey: number) != nil else { return }
+            guard state.callers.remove(number) else { return }
             state.queue.cancel(number)
             state.outcomes["cancelled", default: 0] += 1
         }
@@ -159,7 +156,7 @@ package final class CallBroker: Sendable {
             do throws(CallQueue.ReplyRefusal) {
                 let ending = try state.queue.reply(id, status, body, now: now)
                 state.outcomes[status.reason, default: 0] += 1
-                state.callers.removeValue(forKey: ending.number)?.yield(ending)
+                state.callers.finish(ending.number, with: ending)
                 return nil
             } catch {
                 return error
@@ -202,9 +199,12 @@ package final class CallBroker: Sendable {
             let (endings, isOffered) = state.queue.advance(to: now)
             for ending in endings {
                 state.outcomes[ending.status.reason, default: 0] += 1
-                let caller = state.callers.removeValue(forKey: ending.number)
-                // The node itself ends a call whose time is over, and cancels the caller's task.
-                if ending.status != .deadline { caller?.yield(ending) }
+                if ending.status == .deadline {
+                    // The node ends a call that has timed out, and cancels the caller's task.
+                    state.callers.remove(ending.number)
+                } else {
+                    state.callers.finish(ending.number, with: ending)
+                }
             }
             return isOffered
         }

@@ -87,14 +87,8 @@ struct SelfExamination: Sendable {
     private static func answer<Value: Sendable>(
         _ ask: (@escaping @Sendable (Value) -> Void) -> Void
     ) async -> Value? {
-        let (answers, continuation) = AsyncStream<Value?>.makeStream()
+        let (answers, continuation) = AsyncStream<Value>.makeStream()
         ask { continuation.yield($0) }
-        let alarm = Task {
-            try await Task.sleep(for: timeout)
-            continuation.yield(nil)
-        }
-        defer { alarm.cancel() }
-        for await answer in answers { return answer }
-        return nil
+        return await answers.next(within: timeout)
     }
 }
