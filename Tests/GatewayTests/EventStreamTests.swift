@@ -80,9 +80,9 @@ import Wire
                 .event(UserEvent(time: 0, name: name, payload: number < 600 ? payload : []))
             )
         }
-        #expect(queue.takeDue() == [] && queue.isOwing)
+        #expect(queue.due == [] && queue.isOwing)
         queue.follow(roster(.alive, version: 2))
-        #expect(queue.takeDue() == ["db"])
+        #expect(queue.due == ["db"])
         var batches: [OutboxBatch] = []
         while let batch = queue.nextBatch(for: "db") {
             batches.append(batch)

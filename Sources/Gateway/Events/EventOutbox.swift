@@ -24,12 +24,11 @@ final class EventOutbox: Sendable {
         /// Whether the journal names this outbox, or there is no journal.
         var isMarked: Bool
         var hasEnded = false
-        /// Whether a task is about to look at the roster.
-        var isFollowing = false
     }
 
     private let access: NodeAccess
     private let journal: JournalStore?
+    private let sender = OutboxSender()
     private let state: Mutex<State>
 
     /// `unfinished` is `EventMarks.unfinishedOutbox` at the start.
@@ -62,18 +61,10 @@ final class EventOutbox: Sendable {
         return members
     }
 
-    /// Goes on with the members that are back; call it when the roster changes.
+    /// Resumes sending to the members that are back; call it when the roster changes.
     func membersChanged() {
-        let isDue = state.withLock { state in
-            guard !state.isFollowing, state.unfinished != nil || state.queue.last > 0 else {
-                return false
-            }
-            state.isFollowing = true
-            return true
-        }
-        guard isDue else { return }
-        Task {
-            state.withLock { $0.isFollowing = false }
+        guard state.withLock({ $0.unfinished != nil || $0.queue.last > 0 }) else { return }
+        sender.membersChanged { [self] in
             if let roster = try? access.roster.complete() { update(for: roster) { _ in } }
         }
     }
@@ -97,7 +88,7 @@ final class EventOutbox: Sendable {
         try? await journal?.perform(.markUnfinishedOutbox(queue.isOwing ? queue.identity : nil))
     }
 
-    /// Changes the queue for this roster, and starts the tasks that are due then.
+    /// Changes the queue for this roster, and wakes the tasks of the members that lack events.
     private func update<Value: Sendable>(
         for roster: MemberSnapshot,
         _ change: (inout State) -> Value
@@ -107,33 +98,30 @@ final class EventOutbox: Sendable {
             if let former = state.unfinished.take() {
                 state.queue.append(.restarted(after: former))
             }
-            return (change(&state), state.queue.takeDue())
+            return (change(&state), state.queue.due)
         }
-        for name in due { Task { await sendAll(to: name) } }
+        for name in due { sender.wake(name, sendNext) }
         return value
     }
 
-    private func sendAll(to name: String) async {
+    /// Sends a batch until the member confirms it; false if the member has all, or is away.
+    private func sendNext(to name: String) async -> Bool {
         var pause = Self.shortestPause
         while let batch = state.withLock({ $0.queue.nextBatch(for: name) }) {
             do throws(CallError) {
-                do throws(CallError) {
-                    _ = try await access.call(
-                        .event,
-                        of: name,
-                        body: batch.bytes,
-                        within: Self.callTimeout
-                    )
-                } catch .unknownMethod {
-                    // Version 0.1.0 knows no events.
-                }
-                state.withLock { $0.queue.confirm(batch.entries.last?.number ?? 0, of: name) }
-                pause = Self.shortestPause
+                let timeout = Self.callTimeout
+                _ = try await access.call(.event, of: name, body: batch.bytes, within: timeout)
+            } catch .unknownMethod {
+                // Version 0.1.0 knows no events.
             } catch {
-                guard error != .stopped else { return }
+                guard error != .stopped else { return false }
                 try? await Task.sleep(for: pause)
                 pause = min(pause * 2, Self.longestPause)
+                continue
             }
+            state.withLock { $0.queue.confirm(batch.entries.last?.number ?? 0, of: name) }
+            return true
         }
+        return false
     }
 }

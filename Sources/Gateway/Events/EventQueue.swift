@@ -13,8 +13,6 @@ struct EventQueue: Sendable {
         /// The number of the last entry that the member has, or need not get.
         var confirmed: UInt64
         var isPresent: Bool
-        /// Whether a task sends to the member.
-        var isBeingSent = false
     }
 
     /// Tells the recipients that the numbers of another run have ended.
@@ -32,7 +30,13 @@ struct EventQueue: Sendable {
     /// Whether a member lacks entries, also one that is away.
     var isOwing: Bool { recipients.values.contains { $0.confirmed < last } }
     /// Whether a member that is alive or suspect lacks entries.
-    var isSending: Bool { recipients.values.contains { $0.isPresent && $0.confirmed < last } }
+    var isSending: Bool { recipients.values.contains(where: isDue) }
+    /// The members that are alive or suspect, and lack entries.
+    var due: [String] { recipients.compactMap { isDue($0.value) ? $0.key : nil } }
+
+    private func isDue(_ recipient: Recipient) -> Bool {
+        recipient.isPresent && recipient.confirmed < last
+    }
 
     /// Makes the other members with lanes the recipients, in any state; a new one gets no earlier
     /// entries.
@@ -57,22 +61,9 @@ struct EventQueue: Sendable {
         last += 1
     }
 
-    /// Returns the members for which a task must begin, and notes that it does.
-    mutating func takeDue() -> [String] {
-        let due = recipients.compactMap { name, recipient in
-            recipient.isPresent && !recipient.isBeingSent && recipient.confirmed < last ? name : nil
-        }
-        for name in due { recipients[name]?.isBeingSent = true }
-        return due
-    }
-
-    /// The next entries for a member; `nil` ends its task, because it has all or is away.
-    mutating func nextBatch(for name: String) -> OutboxBatch? {
-        guard let recipient = recipients[name], recipient.isPresent, recipient.confirmed < last
-        else {
-            recipients[name]?.isBeingSent = false
-            return nil
-        }
+    /// The next entries for a member; `nil` if it has all, or is away.
+    func nextBatch(for name: String) -> OutboxBatch? {
+        guard let recipient = recipients[name], isDue(recipient) else { return nil }
         let oldest = last - UInt64(entries.count) + 1
         var batch = OutboxBatch(identity: identity, entries: [])
         if recipient.confirmed + 1 < oldest {

@@ -20,20 +20,9 @@ final class Outbox: Sendable {
     /// Recipients, or expired messages, that are read from the journal at once.
     private static let pageSize = 1_000
 
-    /// What happens for a recipient that has messages in the outbox.
-    private enum Delivery: Sendable {
-        /// The member is dead or has left; `membersChanged` starts its task.
-        case waitsForMember
-        /// The task runs, and has read the newest messages or is about to.
-        case runs
-        /// The task runs, and a message was posted since it last read the journal.
-        case mustReadAgain
-    }
-
     private struct State: Sendable {
-        var deliveries: [String: Delivery] = [:]
-        /// Whether a task is about to look for members that are alive again.
-        var isLookingForMembers = false
+        /// The recipients that have messages, and are dead or have left.
+        var absent: Set<String> = []
         var delivered: UInt64 = 0
         var sent: UInt64 = 0
         var expired: UInt64 = 0
@@ -48,6 +37,7 @@ final class Outbox: Sendable {
     private let access: NodeAccess
     private let receipts: DeliveryTracker
     private let logger: Logger
+    private let sender = OutboxSender()
     private let expiry = Alarm()
     private let state = Mutex(State())
 
@@ -117,71 +107,41 @@ final class Outbox: Sendable {
 
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
     func membersChanged() {
-        let isFirst = state.withLock { state in
-            guard !state.isLookingForMembers, state.deliveries.values.contains(.waitsForMember)
-            else { return false }
-            state.isLookingForMembers = true
-            return true
-        }
-        guard isFirst else { return }
-        Task {
-            let waiting = state.withLock { state in
-                state.isLookingForMembers = false
-                return state.deliveries.filter { $0.value == .waitsForMember }.map(\.key)
-            }
-            for name in waiting where access.roster.isPresent(name) { deliver(to: name) }
+        guard state.withLock({ !$0.absent.isEmpty }) else { return }
+        sender.membersChanged { [self] in
+            let absent = state.withLock { $0.absent }
+            for name in absent where access.roster.isPresent(name) { deliver(to: name) }
         }
     }
 
     // MARK: One recipient
 
-    /// Starts the task of a recipient; if it runs already, has it read the journal once more.
-    private func deliver(to name: String) {
-        let runs = state.withLock { state in
-            let runs = state.deliveries[name].map { $0 != .waitsForMember } ?? false
-            // Noted before the roster is asked: `membersChanged` handles a change after that.
-            state.deliveries[name] = runs ? .mustReadAgain : .waitsForMember
-            return runs
-        }
-        guard !runs, access.roster.isPresent(name) else { return }
-        let isFirst = state.withLock { state in
-            guard state.deliveries[name] == .waitsForMember else { return false }
-            state.deliveries[name] = .runs
-            return true
-        }
-        if isFirst { Task { await sendAll(to: name) } }
-    }
+    private func deliver(to name: String) { sender.wake(name, sendNext) }
 
-    private func sendAll(to name: String) async {
-        var isEmpty = false
+    /// Sends the oldest messages of a recipient, and returns whether it may have more.
+    private func sendNext(to name: String) async -> Bool {
+        // Noted before the roster is asked, so that `membersChanged` misses no return.
+        state.withLock { _ = $0.absent.insert(name) }
+        guard access.roster.isPresent(name) else { return false }
+        state.withLock { _ = $0.absent.remove(name) }
         do throws(JournalError) {
-            while !isEmpty, access.roster.isPresent(name) {
-                state.withLock { $0.deliveries[name] = .runs }
-                let messages = try await journal.perform(
-                    .due(
-                        for: name,
-                        limit: OutboxBatch.entries,
-                        payloadBytes: OutboxBatch.payloadBytes
-                    )
-                )
-                if !messages.isEmpty {
-                    try await send(messages, to: name)
-                } else if let wait = try await journal.perform(.timeToNextAttempt(for: name)) {
-                    // An earlier process has postponed the oldest message.
-                    try? await Task.sleep(for: min(wait, Self.longestPause))
-                } else {
-                    isEmpty = true
-                }
+            let messages = try await journal.perform(
+                .due(for: name, limit: OutboxBatch.entries, payloadBytes: OutboxBatch.payloadBytes)
+            )
+            if !messages.isEmpty {
+                try await send(messages, to: name)
+            } else if let wait = try await journal.perform(.timeToNextAttempt(for: name)) {
+                // An earlier process has postponed the oldest message.
+                try? await Task.sleep(for: min(wait, Self.longestPause))
+            } else {
+                state.withLock { $0.tried[name] = nil }
+                return false
             }
         } catch {
-            guard error.canGoOn else { return }
+            guard error.canGoOn else { return false }
             try? await Task.sleep(for: .seconds(1))
         }
-        let isDone = state.withLock { state in
-            if isEmpty { state.tried[name] = nil }
-            return state.deliveries.removeValue(forKey: name) == .runs && isEmpty
-        }
-        if !isDone { deliver(to: name) }
+        return true
     }
 
     /// Sends a batch and stores its new status; after a failure, waits until it is due again.

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Synchronization
+
+/// Runs the tasks of an outbox: at most one for each member, so that batches arrive in order.
+///
+/// A task that is woken while it runs takes another step before it ends. Otherwise a message that
+/// is added just after the task has found the outbox empty would stay there.
+///
+/// `Outbox` and `EventOutbox` each have one.
+final class OutboxSender: Sendable {
+    private enum Job: Hashable {
+        case send(to: String)
+        case checkMembers
+    }
+
+    /// The jobs that have a task, and whether each was woken since its last step began.
+    private let running = Mutex<[Job: Bool]>([:])
+
+    /// Makes sure that `sendNext` is called for a member after this call has begun.
+    ///
+    /// `sendNext` sends one batch, and returns whether it must be called again. A task that runs
+    /// already keeps its function, so always pass the same.
+    func wake(_ member: String, _ sendNext: @escaping @Sendable (String) async -> Bool) {
+        run(.send(to: member)) { await sendNext(member) }
+    }
+
+    /// Calls `check` in a task, to wake the members that are back; one call covers many changes.
+    func membersChanged(_ check: @escaping @Sendable () -> Void) {
+        run(.checkMembers) {
+            check()
+            return false
+        }
+    }
+
+    private func run(_ job: Job, _ step: @escaping @Sendable () async -> Bool) {
+        guard running.withLock({ $0.updateValue(true, forKey: job) }) == nil else { return }
+        Task {
+            var hasMore = true
+            while beginStep(of: job, hasMore: hasMore) { hasMore = await step() }
+        }
+    }
+
+    /// Returns whether the job takes another step; if not, its task counts as ended.
+    private func beginStep(of job: Job, hasMore: Bool) -> Bool {
+        running.withLock { running in
+            let continues = hasMore || running[job] == true
+            running[job] = continues ? false : nil
+            return continues
+        }
+    }
+}
