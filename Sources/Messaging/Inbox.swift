@@ -225,6 +225,8 @@ package struct InboxPage: Equatable, Sendable {
 }
 
 /// How a message reached this node.
+///
+/// It mirrors `MessagePath`, which is public and so must be declared in `Memberlist`.
 package enum MessageCarrier: String, Sendable {
     /// Over a connection of its own.
     case stream

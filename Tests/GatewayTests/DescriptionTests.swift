@@ -95,7 +95,7 @@ import Testing
             .unsupportedContentCoding("gzip"), .unauthorized(isTokenShown: true),
             .misdirected(host: "a"), .foreignOrigin("a"), .foreignSite,
             .notPermitted(.send, isTokenAtFault: true), .notPermitted(.read, isTokenAtFault: false),
-            .deliveryFailed(id: "a", results: []),
+            .deliveryFailed(id: "a", copies: []),
             .metadataTooLarge(bytes: 600, reserved: 40, left: 400), .leaving,
             .joinFailed([JoinResultBody(address: "a", status: "failed", error: "x")]),
             .noLiveMember, .membersNotKnown, .memberAlive("a"),
@@ -106,9 +106,7 @@ import Testing
             .overloaded, .nodeStopped, .nodeUnresponsive, .nodeNotReached, .stoppedDuringCall,
             .deliveryFailed(
                 id: "a",
-                results: [
-                    RecipientResultBody(to: "b", status: "failed", via: "lane", bytes: 1, ms: 0)
-                ]
+                copies: [.durable(.failed, recipient: "b", bytes: 1, milliseconds: 0)]
             ),
             .proxyLoop, .proxyUpgrade("a"), .proxyHeadTooLarge,
             .callTooLarge(limit: 1), .callFailed("x"), .tooManyMethods,

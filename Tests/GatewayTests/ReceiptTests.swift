@@ -139,6 +139,6 @@ import Testing
         )
         book.add(SentMessage(id: one, confirm: .sent, publishesReceipts: false, copies: []))
         #expect(book[one] != nil && book[other] == nil && book["7"] == nil && book[""] == nil)
-        #expect(book.update(other, 0, RecipientResultBody(Self.delivery("b", .sent))) == nil)
+        #expect(book.update(other, 0, .direct(Self.delivery("b", .sent))) == nil)
     }
 }

@@ -61,13 +61,14 @@ extension Problem {
     )
 
     /// No copy of the message could be sent.
-    static func deliveryFailed(id: String, results: [RecipientResultBody]) -> Problem {
+    static func deliveryFailed(id: String, copies: [SentCopy]) -> Problem {
+        let results = copies.map(\.body)
         let detail =
             results.count == 1
             ? "The message could not be sent to \(results[0].to): "
                 + "\(results[0].error ?? "it failed")."
             : "The message could not be sent to any of \(results.count) members."
-        let hasArrivedNowhere = results.allSatisfy(\.hasNotArrived)
+        let hasArrivedNowhere = copies.allSatisfy(\.hasNotArrived)
         return Problem(
             .badGateway,
             "delivery-failed",
@@ -81,19 +82,6 @@ extension Problem {
         let detail =
             "No message with the id \"\(id)\" is known; the node remembers only the newest."
         return Problem(.notFound, "unknown-message", detail)
-    }
-}
-
-extension RecipientResultBody {
-    /// Whether it is certain that the recipient has not got the copy, so that nothing is doubled
-    /// when the message is sent again.
-    fileprivate var hasNotArrived: Bool {
-        switch code {
-        case "connection-refused", "unreachable", "unusable-address", "overloaded": true
-        // A lane takes back what it has not written. Of a stream, everything may have arrived.
-        case "timed-out": via == MessagePath.lane.rawValue
-        default: false
-        }
     }
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import GatewayAPI
 import Journal
 import Logging
 import Memberlist
@@ -246,9 +245,15 @@ final class Outbox: Sendable {
         }
         let completed = Set(numbers)
         for message in messages where completed.contains(message.number) {
-            let age = receipts[message.message]?.age
-            let copy = RecipientResultBody(message, status, age: age)
-            receipts.update(message.message, of: message.recipient, copy)
+            // The tracker does not know a message that was posted before a restart.
+            let age = receipts[message.message]?.age ?? MessageID.age(of: message.message)
+            let copy = SentCopy.durable(
+                status,
+                recipient: message.recipient,
+                bytes: message.payload.count,
+                milliseconds: age
+            )
+            receipts.update(message.message, copy)
         }
     }
 
@@ -276,9 +281,7 @@ final class Outbox: Sendable {
                 !copies.isEmpty
             {
                 state.withLock { $0.expired += UInt64(copies.count) }
-                for copy in copies {
-                    receipts.update(copy.message, of: copy.recipient, RecipientResultBody(copy))
-                }
+                for copy in copies { receipts.update(copy.message, SentCopy(copy)) }
             }
             if let wait = try await journal.perform(.timeToExpiry()) { expire(in: wait) }
         } catch {

@@ -3,9 +3,6 @@
 import DequeModule
 import Determinism
 import GatewayAPI
-import HTTP1
-import HTTPServer
-import JSONText
 import Memberlist
 import Messaging
 import Reactor
@@ -18,8 +15,8 @@ import Synchronization
 final class DeliveryTracker: Sendable {
     private struct State: Sendable {
         var messages = SentMessageCache()
-        /// Finished when no copy of the message is pending any more.
-        var waiters: [String: AsyncStream<Void>.Continuation] = [:]
+        /// The requests that wait until no copy is pending, by the id of their message.
+        var waiters = WaiterTable<String, Void>()
         /// Whether requests do not wait any more, because the gateway ends.
         var isEnding = false
     }
@@ -38,53 +35,49 @@ final class DeliveryTracker: Sendable {
 
     /// Returns when no copy of the message is pending any more, or when the time is over.
     func wait(for id: String, atMost timeout: Duration) async {
-        let (changes, waiter) = AsyncStream<Void>.makeStream()
-        let isPending = state.withLock { state in
+        let completion: AsyncStream<Void>? = state.withLock { state in
             guard !state.isEnding, let message = state.messages[id], message.pending > 0 else {
-                return false
+                return nil
             }
-            state.waiters[id] = waiter
-            return true
+            return state.waiters.add(id)
         }
-        guard isPending else { return }
-        let timer = Task {
-            try await Task.sleep(for: timeout)
-            waiter.finish()
-        }
-        for await _ in changes {}
-        timer.cancel()
-        state.withLock { $0.waiters[id] = nil }
+        guard let completion else { return }
+        _ = await completion.next(within: timeout)
+        state.withLock { _ = $0.waiters.remove(id) }
     }
 
     /// Ends every wait, now and from now on.
     func endWaits() {
         state.withLock { state in
             state.isEnding = true
-            for waiter in state.waiters.values { waiter.finish() }
+            state.waiters.finishAll()
         }
     }
 
     /// Notes the new status of one copy.
-    func update(_ id: String, _ index: Int, _ copy: RecipientResultBody) {
+    func update(_ id: String, _ index: Int, _ copy: SentCopy) {
         let message = state.withLock { state in
             let message = state.messages.update(id, index, copy)
             // Counts only if a request waits: counting at each of n copies takes n² steps.
-            if let waiter = state.waiters[id], message?.pending == 0 { waiter.finish() }
+            if state.waiters.contains(id), message?.pending == 0 {
+                state.waiters.finish(id, with: ())
+            }
             return message
         }
         if message?.publishesReceipts == true { publish(id, copy) }
     }
 
     /// Notes the new status of a copy of a durable message, which may be older than this process.
-    func update(_ id: String, of recipient: String, _ copy: RecipientResultBody) {
+    func update(_ id: String, _ copy: SentCopy) {
         guard let message = self[id] else { return publish(id, copy) }
-        guard let index = message.copies.firstIndex(where: { $0.to == recipient }) else { return }
+        guard let index = message.copies.firstIndex(where: { $0.recipient == copy.recipient })
+        else { return }
         update(id, index, copy)
     }
 
-    private func publish(_ id: String, _ copy: RecipientResultBody) {
+    private func publish(_ id: String, _ copy: SentCopy) {
         let now = Timestamp.rfc3339(unixMilliseconds: WallClock.milliseconds)
-        feed.append(.receipt, ReceiptBody(at: now, id: id, result: copy))
+        feed.append(.receipt, ReceiptBody(at: now, id: id, result: copy.body))
     }
 
     /// The counters and the size of the cache, by their names in the API.
@@ -170,128 +163,13 @@ struct SentMessageCache: Sendable {
     ///
     /// - Returns: the message; `nil` if it was removed, or if the copy has this status or a later
     ///   one.
-    mutating func update(_ id: String, _ index: Int, _ copy: RecipientResultBody) -> SentMessage? {
+    mutating func update(_ id: String, _ index: Int, _ copy: SentCopy) -> SentMessage? {
         guard let place = messages.index(forKey: Key(id)), messages.values[place].id == id,
             messages.values[place].copies.indices.contains(index),
-            messages.values[place].copies[index].progress.rank < copy.progress.rank
+            copy.status.isLater(than: messages.values[place].copies[index].status)
         else { return nil }
         messages.values[place].copies[index] = copy
         return messages.values[place]
-    }
-}
-
-extension DeliveryStatus {
-    /// A copy goes from a status of lower rank to one of higher rank, never back.
-    fileprivate var rank: Int {
-        switch self {
-        case .queued: 0
-        case .sent: 1
-        case .delivered, .failed: 2
-        }
-    }
-}
-
-/// A message that the node has sent, with the status of its copies.
-struct SentMessage: Equatable, Sendable {
-    let id: String
-    /// How far the copies are followed.
-    let confirm: Confirmation
-    /// Whether later status changes are published as `receipt` events.
-    let publishesReceipts: Bool
-    /// One for each recipient, in the order of the response.
-    var copies: [RecipientResultBody]
-    private let postedAt = MonotonicClock.now
-
-    /// Milliseconds since the message was posted.
-    var age: Double { (MonotonicClock.now - postedAt) / .milliseconds(1) }
-
-    /// The estimated size in memory.
-    var size: Int {
-        copies.reduce(256) { $0 + 160 + $1.to.utf8.count + ($1.error?.utf8.count ?? 0) }
-    }
-
-    /// The number of copies that have not come as far as they are followed.
-    var pending: Int { copies.count { !$0.isComplete(confirm) } }
-
-    var body: SendResultBody {
-        let delivered = count(.delivered)
-        return SendResultBody(
-            id: id,
-            sent: count(.sent) + delivered,
-            delivered: delivered,
-            failed: count(.failed),
-            pending: pending,
-            results: copies
-        )
-    }
-
-    private func count(_ status: DeliveryStatus) -> Int {
-        copies.count { $0.progress == status }
-    }
-
-    /// The response to `POST /send`: 202 while a copy is pending, 502 when all have failed.
-    var answer: Response {
-        let body = body
-        guard body.failed == 0 || body.failed < copies.count else {
-            return Problem.deliveryFailed(id: id, results: copies).response
-        }
-        return Self.response(pending == 0 ? .ok : .accepted, body)
-    }
-
-    /// The response to `GET /send/{id}`.
-    var report: Response { Self.response(.ok, body) }
-
-    private static func response(_ status: HTTPStatus, _ body: SendResultBody) -> Response {
-        var json = JSONWriter(capacity: 64 + 112 * body.results.count)
-        json.write(body)
-        return Response(status, json: json)
-    }
-}
-
-extension RecipientResultBody {
-    var progress: DeliveryStatus { DeliveryStatus(rawValue: status) ?? .queued }
-
-    /// Whether the copy has failed, or has come as far as it is followed.
-    func isComplete(_ confirm: Confirmation) -> Bool {
-        switch progress {
-        case .queued: false
-        case .sent: confirm == .sent || confirmable != true
-        case .delivered, .failed: true
-        }
-    }
-}
-
-extension RecipientResultBody {
-    init(_ delivery: Delivery) {
-        let (seconds, attoseconds) = delivery.elapsed.components
-        self.init(
-            to: delivery.recipient,
-            status: delivery.status.rawValue,
-            via: delivery.path.rawValue,
-            confirmable: delivery.isConfirmable,
-            bytes: delivery.bytes,
-            ms: Double(seconds) * 1_000 + Double(attoseconds) / 1e15,
-            error: delivery.failure?.sentence,
-            code: delivery.failure?.code
-        )
-    }
-}
-
-extension DeliveryFailure {
-    /// A sentence for people, without a full stop.
-    fileprivate var sentence: String {
-        switch self {
-        case .timedOut: "the member did not accept the message in time"
-        case .connectionRefused: "nothing listens at the member's address"
-        case .unreachable(let number):
-            "the member's address cannot be reached: \(Errno(code: number))"
-        case .connectionLost(let number):
-            "the connection broke before the member had received everything: \(Errno(code: number))"
-        case .unusableAddress: "the member has no usable address"
-        case .overloaded: "too many messages already wait for this member"
-        case .unconfirmed: "the member did not confirm the message, but may have received it"
-        case .stopped: "this node is shutting down"
-        }
     }
 }
 

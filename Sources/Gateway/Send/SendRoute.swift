@@ -33,7 +33,7 @@ struct SendRoute: Sendable {
                 id: id,
                 confirm: .delivered,
                 publishesReceipts: true,
-                copies: copies.map { RecipientResultBody($0) }
+                copies: copies.map { SentCopy($0) }
             ).report
         }
     }
@@ -63,7 +63,7 @@ struct SendRoute: Sendable {
         var order = order
         order.claim = claim
         order.progress = { [receipts] index, delivery in
-            receipts.update(id, index, RecipientResultBody(delivery))
+            receipts.update(id, index, .direct(delivery))
         }
         let confirm = order.confirm
         access.node.send(order) { [receipts, roster = access.roster] result in
@@ -77,7 +77,7 @@ struct SendRoute: Sendable {
                     id: id,
                     confirm: confirm,
                     publishesReceipts: publishesReceipts,
-                    copies: deliveries.map { RecipientResultBody($0) }
+                    copies: deliveries.map { .direct($0) }
                 )
                 receipts.add(message)
                 responder.complete { message.answer }
@@ -174,7 +174,12 @@ extension SendRoute {
                     confirm: wait ?? .delivered,
                     publishesReceipts: true,
                     copies: recipients.map {
-                        RecipientResultBody(waitingFor: $0, bytes: order.payload.count)
+                        .durable(
+                            .waiting,
+                            recipient: $0,
+                            bytes: order.payload.count,
+                            milliseconds: 0
+                        )
                     }
                 )
                 try await post(sent, order.payload, ttl, outbox)
@@ -195,7 +200,7 @@ extension SendRoute {
         // Added before it is posted, so that no delivery can come before it.
         receipts.add(message)
         do throws(Problem) {
-            let recipients = message.copies.map(\.to)
+            let recipients = message.copies.map(\.recipient)
             let answer = try await Problem.fromJournal { () async throws(JournalError) in
                 try await outbox.post(payload, to: recipients, as: message.id, ttl: ttl)
             }
@@ -221,53 +226,5 @@ extension SendRoute {
             var seen: Set<String> = []
             return names.filter { seen.insert($0).inserted }
         }
-    }
-}
-
-extension RecipientResultBody {
-    /// A copy that has just been put into the outbox.
-    init(waitingFor recipient: String, bytes: Int) {
-        self.init(
-            to: recipient,
-            status: DeliveryStatus.queued.rawValue,
-            via: "outbox",
-            bytes: bytes,
-            ms: 0
-        )
-    }
-
-    /// A copy whose status has just changed.
-    ///
-    /// - `age`: of the message, in milliseconds; `nil` if it was posted before a restart.
-    init(_ message: OutboxMessage, _ status: OutboxStatus, age: Double?) {
-        self.init(message.recipient, message.payload.count, status)
-        ms = age ?? MessageID.age(of: message.message)
-    }
-
-    /// A copy that the journal has stored; when its status changed is unknown, so `ms` is 0.
-    init(_ copy: OutboxCopy) { self.init(copy.recipient, copy.bytes, copy.status) }
-
-    private init(_ recipient: String, _ bytes: Int, _ outboxStatus: OutboxStatus) {
-        self.init(waitingFor: recipient, bytes: bytes)
-        switch outboxStatus {
-        case .waiting: break
-        case .delivered:
-            status = DeliveryStatus.delivered.rawValue
-            via = MessagePath.lane.rawValue
-            confirmable = true
-        case .sent:
-            status = DeliveryStatus.sent.rawValue
-            via = MessagePath.stream.rawValue
-            confirmable = false
-        case .expired:
-            fail("expired", "the time for this message ended before the member received it")
-        case .failed: fail("given-up", "the message was abandoned")
-        }
-    }
-
-    private mutating func fail(_ code: String, _ sentence: String) {
-        status = DeliveryStatus.failed.rawValue
-        error = sentence
-        self.code = code
     }
 }

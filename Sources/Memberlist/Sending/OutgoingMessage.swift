@@ -68,7 +68,7 @@ final class OutgoingMessage: DeadlineHandler {
     /// A status never goes back: an update that brings no progress is ignored.
     fileprivate func update(_ index: Int, _ status: DeliveryStatus, _ failure: DeliveryFailure?) {
         let former = recipients[index]
-        guard status.stage > former.status.stage else { return }
+        guard status.isLater(than: former.status) else { return }
         recipients[index].status = status
         recipients[index].failure = failure
         recipients[index].elapsed = MonotonicClock.now - startedAt
@@ -85,11 +85,7 @@ final class OutgoingMessage: DeadlineHandler {
 
     /// Whether the copy has come as far as the sender wants to wait for.
     private func isComplete(_ recipient: Recipient) -> Bool {
-        switch recipient.status {
-        case .queued: false
-        case .sent: confirm == .sent || recipient.path != .lane
-        case .delivered, .failed: true
-        }
+        recipient.status.satisfies(confirm, isConfirmable: recipient.path == .lane)
     }
 
     private func delivery(_ index: Int) -> Delivery {
@@ -155,13 +151,23 @@ struct MessageCopy {
     func useStream() { message.recipients[index].path = .stream }
 }
 
+/// The rules for the status of a copy, which the gateway's `DeliveryTracker` follows too.
 extension DeliveryStatus {
-    /// How far along a copy with this status is; `delivered` and `failed` are both final.
-    fileprivate var stage: Int {
+    /// Whether a copy can go from `former` to this status; `delivered` and `failed` are final.
+    package func isLater(than former: DeliveryStatus) -> Bool {
+        switch former {
+        case .queued: self != .queued
+        case .sent: self == .delivered || self == .failed
+        case .delivered, .failed: false
+        }
+    }
+
+    /// Whether a sender that waits for `confirmation` stops waiting at this status.
+    package func satisfies(_ confirmation: Confirmation, isConfirmable: Bool) -> Bool {
         switch self {
-        case .queued: 0
-        case .sent: 1
-        case .delivered, .failed: 2
+        case .queued: false
+        case .sent: confirmation == .sent || !isConfirmable
+        case .delivered, .failed: true
         }
     }
 }

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import Journal
+import Memberlist
+import Reactor
+
+/// A message that the node has sent, with the status of its copies.
+struct SentMessage: Equatable, Sendable {
+    let id: String
+    /// How far the copies are followed.
+    let confirm: Confirmation
+    /// Whether later status changes are published as `receipt` events.
+    let publishesReceipts: Bool
+    /// One for each recipient, in the order of the response.
+    var copies: [SentCopy]
+    private let postedAt = MonotonicClock.now
+
+    /// Milliseconds since the message was posted.
+    var age: Double { (MonotonicClock.now - postedAt) / .milliseconds(1) }
+
+    /// The estimated size in memory.
+    var size: Int {
+        copies.reduce(256) {
+            $0 + 160 + $1.recipient.utf8.count + ($1.failure?.sentence.utf8.count ?? 0)
+        }
+    }
+
+    /// The number of copies that have not come as far as they are followed.
+    var pending: Int {
+        copies.count { !$0.status.satisfies(confirm, isConfirmable: $0.isConfirmable == true) }
+    }
+
+    /// The response to `POST /send`: 202 while a copy is pending, 502 when all have failed.
+    var answer: Response {
+        guard copies.isEmpty || count(.failed) < copies.count else {
+            return Problem.deliveryFailed(id: id, copies: copies).response
+        }
+        return response(pending == 0 ? .ok : .accepted)
+    }
+
+    /// The response to `GET /send/{id}`.
+    var report: Response { response(.ok) }
+
+    private func response(_ status: HTTPStatus) -> Response {
+        let delivered = count(.delivered)
+        let body = SendResultBody(
+            id: id,
+            sent: count(.sent) + delivered,
+            delivered: delivered,
+            failed: count(.failed),
+            pending: pending,
+            results: copies.map(\.body)
+        )
+        return Response(status, json: body, capacity: 64 + 112 * copies.count)
+    }
+
+    private func count(_ status: DeliveryStatus) -> Int { copies.count { $0.status == status } }
+}
+
+/// One recipient's copy of a sent message, as the node or the journal has last reported it.
+enum SentCopy: Equatable, Sendable {
+    /// A copy that the node sends at once.
+    case direct(Delivery)
+    /// A copy in the outbox; `milliseconds` is the time from the request to this status.
+    case durable(OutboxStatus, recipient: String, bytes: Int, milliseconds: Double)
+
+    /// A copy that the journal has stored; when its status changed is unknown, so the time is 0.
+    init(_ copy: OutboxCopy) {
+        self = .durable(copy.status, recipient: copy.recipient, bytes: copy.bytes, milliseconds: 0)
+    }
+
+    var recipient: String {
+        switch self {
+        case .direct(let delivery): delivery.recipient
+        case .durable(_, let recipient, _, _): recipient
+        }
+    }
+
+    var status: DeliveryStatus {
+        switch self {
+        case .direct(let delivery): delivery.status
+        case .durable(.waiting, _, _, _): .queued
+        case .durable(.sent, _, _, _): .sent
+        case .durable(.delivered, _, _, _): .delivered
+        case .durable(.expired, _, _, _), .durable(.failed, _, _, _): .failed
+        }
+    }
+
+    /// Whether the recipient confirms messages; `nil` while the copy has not left the outbox.
+    var isConfirmable: Bool? {
+        if case .direct(let delivery) = self {
+            delivery.isConfirmable
+        } else {
+            path.map { $0 == .lane }
+        }
+    }
+
+    /// How the copy travels; `nil` while it has not left the outbox.
+    private var path: MessagePath? {
+        switch self {
+        case .direct(let delivery): delivery.path
+        case .durable(.delivered, _, _, _): .lane
+        case .durable(.sent, _, _, _): .stream
+        case .durable: nil
+        }
+    }
+
+    /// Why the copy has failed: a code for programs, and a sentence without a full stop.
+    var failure: (code: String, sentence: String)? {
+        switch self {
+        case .direct(let delivery): delivery.failure.map { ($0.code, $0.sentence) }
+        case .durable(.expired, _, _, _):
+            ("expired", "the time for this message ended before the member received it")
+        case .durable(.failed, _, _, _): ("given-up", "the message was abandoned")
+        case .durable: nil
+        }
+    }
+
+    /// Whether the copy has failed and cannot have arrived, so that sending it again is safe.
+    var hasNotArrived: Bool {
+        guard case .direct(let delivery) = self else { return false }
+        return switch delivery.failure {
+        case .connectionRefused, .unreachable, .unusableAddress, .overloaded: true
+        // A lane takes back what it has not written. Of a stream, everything may have arrived.
+        case .timedOut: delivery.path == .lane
+        case .connectionLost, .unconfirmed, .stopped, nil: false
+        }
+    }
+
+    var body: RecipientResultBody {
+        let (bytes, milliseconds): (Int, Double)
+        switch self {
+        case .direct(let delivery):
+            let (seconds, attoseconds) = delivery.elapsed.components
+            bytes = delivery.bytes
+            milliseconds = Double(seconds) * 1_000 + Double(attoseconds) / 1e15
+        case .durable(_, _, let size, let time): (bytes, milliseconds) = (size, time)
+        }
+        let failure = failure
+        return RecipientResultBody(
+            to: recipient,
+            status: status.rawValue,
+            via: path?.rawValue ?? "outbox",
+            confirmable: isConfirmable,
+            bytes: bytes,
+            ms: milliseconds,
+            error: failure?.sentence,
+            code: failure?.code
+        )
+    }
+}
+
+extension DeliveryFailure {
+    /// A sentence for people, without a full stop.
+    fileprivate var sentence: String {
+        switch self {
+        case .timedOut: "the member did not accept the message in time"
+        case .connectionRefused: "nothing listens at the member's address"
+        case .unreachable(let number):
+            "the member's address cannot be reached: \(Errno(code: number))"
+        case .connectionLost(let number):
+            "the connection broke before the member had received everything: \(Errno(code: number))"
+        case .unusableAddress: "the member has no usable address"
+        case .overloaded: "too many messages already wait for this member"
+        case .unconfirmed: "the member did not confirm the message, but may have received it"
+        case .stopped: "this node is shutting down"
+        }
+    }
+}
