@@ -53,7 +53,7 @@ let cLibraries: [Target] = [
     module("CLinux"),
     module("CWatchdog"),
     // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
-    module("COpenSSL", "CLinux"),
+    module("COpenSSL"),
     // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
     system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
     system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),

@@ -40,7 +40,7 @@ release=(--configuration release --static-swift-stdlib --scratch-path "$release_
     # The loader's tables are read-only after the start. No symbols are exported, which saves 2 MB.
     -Xswiftc -use-ld=lld
     -Xlinker -z -Xlinker relro -Xlinker -z -Xlinker now -Xlinker --no-export-dynamic
-    -Xlinker "--script=$PWD/scripts/packaging/constants.ld" -Xlinker --build-id=none)
+    -Xlinker --build-id=none)
 release_build() { swift build "${release[@]}" "$@"; }
 
 # release_program PRODUCT: builds it, and prints its path.

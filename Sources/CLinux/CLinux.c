@@ -5,14 +5,12 @@
 #include <linux/ethtool.h>
 #include <linux/rtnetlink.h>
 #include <linux/sockios.h>
-#include <link.h>
 #include <net/if.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -173,55 +171,3 @@ static _Thread_local void *thread_pointer;
 void clinux_set_thread_pointer(void *pointer) { thread_pointer = pointer; }
 
 void *clinux_thread_pointer(void) { return thread_pointer; }
-
-/// Whether the loader has changed code of this program or library.
-static int has_changed_code(const struct dl_phdr_info *info) {
-    for (int i = 0; i < info->dlpi_phnum; i++) {
-        if (info->dlpi_phdr[i].p_type != PT_DYNAMIC) continue;
-        const ElfW(Dyn) *entry = (const ElfW(Dyn) *)(info->dlpi_addr + info->dlpi_phdr[i].p_vaddr);
-        for (; entry->d_tag != DT_NULL; entry++) {
-            if (entry->d_tag == DT_TEXTREL) return 1;
-            if (entry->d_tag == DT_FLAGS && entry->d_un.d_val & DF_TEXTREL) return 1;
-        }
-    }
-    return 0;
-}
-
-/// Read-only parts of the program and its libraries.
-struct parts {
-    /// What a library's path must contain; NULL for all, and the program.
-    const char *library;
-    uintptr_t page_bytes;
-    unsigned count;
-    struct {
-        uintptr_t start;
-        size_t bytes;
-    } list[256];
-};
-
-static int find_read_only(struct dl_phdr_info *info, size_t size, void *found) {
-    (void)size;
-    struct parts *parts = found;
-    // The program itself has no name. The kernel's own page of functions has no path.
-    int is_file = info->dlpi_name[0] == 0 || info->dlpi_name[0] == '/';
-    int is_meant = parts->library == NULL || strstr(info->dlpi_name, parts->library) != NULL;
-    if (!is_file || !is_meant || has_changed_code(info)) return 0;
-    for (int i = 0; i < info->dlpi_phnum; i++) {
-        const ElfW(Phdr) *part = &info->dlpi_phdr[i];
-        if (part->p_type != PT_LOAD || part->p_flags & PF_W) continue;
-        if (parts->count == sizeof parts->list / sizeof *parts->list) return 1;
-        uintptr_t start = info->dlpi_addr + part->p_vaddr;
-        uintptr_t offset = start & (parts->page_bytes - 1);
-        parts->list[parts->count].start = start - offset;
-        parts->list[parts->count++].bytes = part->p_filesz + offset;
-    }
-    return 0;
-}
-
-void clinux_release_pages(const char *library) {
-    struct parts parts = {.library = library, .page_bytes = sysconf(_SC_PAGESIZE)};
-    // Finding them uses pages that nothing else needs, so they are all found first.
-    dl_iterate_phdr(find_read_only, &parts);
-    for (unsigned i = 0; i < parts.count; i++)
-        madvise((void *)parts.list[i].start, parts.list[i].bytes, MADV_DONTNEED);
-}

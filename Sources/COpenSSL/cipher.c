@@ -3,7 +3,6 @@
 #include "COpenSSL.h"
 #include "functions.h"
 
-#include <CLinux.h>
 #include <limits.h>
 #include <openssl/core_names.h>
 #include <openssl/params.h>
@@ -33,9 +32,6 @@ static void fetch_algorithms(void) {
     algorithms.aes_256_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-256-GCM", NULL);
     algorithms.sha256 = libcrypto.EVP_MD_fetch(context, "SHA256", NULL);
     algorithms.hkdf = libcrypto.EVP_KDF_fetch(context, "HKDF", NULL);
-    // Loading has read tables of the whole library, and fetching has registered all of its
-    // algorithms. Most of these pages are not needed again.
-    clinux_release_pages("/libcrypto.");
 }
 
 static void need_algorithms(void) {

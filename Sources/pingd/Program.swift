@@ -16,8 +16,6 @@ enum Program {
 
     static func main() {
         ProcessSignals.claim()
-        // The loader is done with its tables. Releasing them now lowers the node's peak of memory.
-        StartPages.release()
         StandardDescriptors.fillGaps()
         DescriptorLimit.raise()
         Orphans.reap()

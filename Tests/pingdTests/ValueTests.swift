@@ -188,17 +188,4 @@ import Testing
         let configuration = try Settings.read(["--join", "a", "--join-once"])
         #expect(configuration.nodeSettings.join == [])
     }
-
-    @Test func `pages that only the start needed are given back`() throws {
-        func resident() throws -> Int {
-            let status = try String(contentsOfFile: "/proc/self/status", encoding: .utf8)
-            let line = try #require(
-                status.split(separator: "\n").first { $0.hasPrefix("RssFile:") }
-            )
-            return try #require(Int(line.split(separator: " ")[1]))
-        }
-        let before = try resident()
-        StartPages.release()
-        #expect(try resident() < before)
-    }
 }

@@ -71,11 +71,6 @@ int clinux_adopts_orphans(void);
 void clinux_set_thread_pointer(void *pointer);
 void *clinux_thread_pointer(void);
 
-/// Returns the memory of the program's and its libraries' read-only parts to the system, or only
-/// that of libraries whose path contains `library`. A page that is used again is loaded from the
-/// page cache.
-void clinux_release_pages(const char *library);
-
 /// Names the calling thread, at most 15 bytes.
 void clinux_name_thread(const char *name);
 

@@ -52,16 +52,7 @@ struct ProcessFigures: Sendable {
 
     /// Bytes that the process has mapped, and has in RAM; the kernel answers without a disk.
     static var memory: (virtual: UInt64, resident: UInt64)? {
-        // An idle node does this every 10 s; `split` would keep more of the program in its memory.
-        var pages: [UInt64] = [0]
-        for byte in text(of: "/proc/self/statm").utf8 {
-            let digit = byte &- UInt8(ascii: "0")
-            if digit < 10 {
-                pages[pages.count - 1] = pages[pages.count - 1] &* 10 &+ UInt64(digit)
-            } else {
-                pages.append(0)
-            }
-        }
+        let pages = text(of: "/proc/self/statm").split(separator: " ").compactMap { UInt64($0) }
         guard pages.count > 2 else { return nil }
         return (pages[0] * pageBytes, pages[1] * pageBytes)
     }

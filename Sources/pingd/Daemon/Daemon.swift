@@ -191,17 +191,10 @@ struct Daemon: Sendable {
             let (addresses, post) = (configuration.node.join, post)
             Task { post(.joinEnded(await node.join(addresses))) }
         }
-        let releasingPages = Task {
-            for pause in StartPages.pauses {
-                try await Task.sleep(for: pause)
-                StartPages.release()
-            }
-        }
         let supervision = supervise(node, gateway) + [watchCertificate(of: gateway)]
         let discovery = discover(for: node)
         defer {
             discovery?.cancel()
-            releasingPages.cancel()
             for task in supervision { task.cancel() }
         }
         // With `--join-once` the node is ready when it has joined.

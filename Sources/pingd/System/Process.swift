@@ -88,16 +88,3 @@ enum Orphans {
         while waitpid(-1, nil, WNOHANG) > 0 {}
     }
 }
-
-/// Memory pages of the program and its libraries that only the start needed.
-///
-/// The loader reads the tables of every library, and Swift's runtime those of the whole program
-/// when a generic type is first used. Most of these pages are not needed again.
-enum StartPages {
-    /// When a running node releases pages: after it has joined and answered for the first time, and
-    /// once more after nodes that started with it have done so.
-    static let pauses: [Duration] = [.seconds(10), .seconds(20)]
-
-    /// Returns the pages to the system; a page that is used again is loaded from the page cache.
-    static func release() { clinux_release_pages(nil) }
-}
