@@ -8,7 +8,7 @@ address() { echo "http://127.0.0.1:$((base + to_http))$1"; }
 
 # load "PID..." PREFIX SECONDS WRK-ARGUMENTS...: runs wrk and prints, each after PREFIX: cpu (us of
 # the servers per answered request), rate (requests per second), p50 and p99 (ms, of each turn),
-# resident (MiB of the first server, afterwards).
+# private (MiB of the first server, afterwards).
 load() {
     local pids=() prefix=$2 before after
     read -r -a pids <<< "$1"
@@ -37,8 +37,8 @@ load() {
             printf "%scpu %.3f\n", prefix, ticks * 1000000 / hertz / requests
             printf "%srate %.0f\n", prefix, rates / turns
         }' "$scratch/wrk"
-    resident_kib "${pids[0]}" |
-        awk -v prefix="$prefix" '{ printf "%sresident %.2f\n", prefix, $1 / 1024 }'
+    private_kib "${pids[0]}" |
+        awk -v prefix="$prefix" '{ printf "%sprivate %.2f\n", prefix, $1 / 1024 }'
 }
 
 measure_start() { in_turns 10 time_start "$1"; }
@@ -53,11 +53,11 @@ time_start() {
     awk -v us=$((ended - begun)) 'BEGIN { printf "time %.2f\n", us / 1000 }'
 }
 
-# Resident memory in a cluster of two that has been left alone for a while.
+# Memory of a node in a cluster of two that has been left alone for a while.
 measure_memory() {
     run_cluster "$1" 2
     pause "$settle"
-    resident_kib "${started[0]}" | awk '{ printf "resident %.2f\n", $1 / 1024 }'
+    print_memory "${started[@]}"
     end_started
 }
 
@@ -246,8 +246,7 @@ measure_fifty() {
     before=$(all_ticks)
     pause "$watched"
     after=$(all_ticks)
-    echo "resident $(rollups Rss)"
-    echo "share $(rollups Pss)"
+    print_memory "${started[@]}"
     barrier
     end_all_nodes
     awk -v ticks=$((after - before)) -v hertz="$(getconf CLK_TCK)" -v nodes="$nodes" \

@@ -160,11 +160,15 @@ all_ticks() {
 
 resident_kib() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$1/status"; }
 
-# rollups FIELD: the sum of a field of smaps_rollup (proc(5)) over what was started, in MiB for each
-# node.
-rollups() {
+# private_kib PID: the memory that a process has for itself: its pages that belong to no file.
+private_kib() { awk '$1 == "RssAnon:" { print $2 }' "/proc/$1/status"; }
+
+# print_memory PID...: the mean private memory and the mean proportional share, in MiB. The share
+# divides each page among the processes that use it (Pss in proc(5)).
+print_memory() {
     local pid
-    for pid in "${started[@]}"; do
-        awk -v field="$1:" '$1 == field { print $2 }' "/proc/$pid/smaps_rollup"
-    done | awk '{ sum += $1 } END { printf "%.2f\n", sum / 1024 / NR }'
+    for pid in "$@"; do cat "/proc/$pid/smaps_rollup"; done | awk -v count=$# '
+        $1 == "Anonymous:" { private += $2 }
+        $1 == "Pss:" { share += $2 }
+        END { printf "private %.2f\nshare %.2f\n", private / 1024 / count, share / 1024 / count }'
 }

@@ -95,6 +95,6 @@ measure_idle_tls() {
     started+=("$holder")
     wait_for 300 grep -q ready "$scratch/parked" ||
         { echo "bench: the connections were not opened: $(< "$scratch/parked")" >&2; exit 1; }
-    resident_kib "${started[0]}" | awk '{ printf "resident %.1f\n", $1 / 1024 }'
+    private_kib "${started[0]}" | awk '{ printf "private %.1f\n", $1 / 1024 }'
     end_all_nodes
 }

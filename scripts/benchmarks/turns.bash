@@ -27,7 +27,7 @@ run_side() {
     trap end_all EXIT
     trap 'exit 143' TERM PIPE
     # A page fault maps as much of a program as the page cache holds of it in one piece, so its
-    # resident memory depends on its file's history. New copies have the same history.
+    # share of memory depends on its file's history. New copies have the same history.
     cp "${!3}" "$scratch/pingd"
     printf -v "$3" %s "$scratch/pingd"
     "measure_$2" "$3"
