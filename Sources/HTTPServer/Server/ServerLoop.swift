@@ -13,7 +13,7 @@ final class ServerLoop {
     let readBuffer: UnsafeMutableRawBufferPointer
     /// The buffer into which streams write each piece.
     var content: [UInt8] = []
-    // Checked in debug builds only, as `Session.connection`.
+    // Debug builds check that its accesses do not overlap.
     #if !DEBUG
         @exclusivity(unchecked)
     #endif

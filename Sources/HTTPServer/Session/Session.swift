@@ -13,10 +13,6 @@ class Session: ReadinessHandler, DeadlineHandler {
     let socket: StreamSocket
     /// The loop, which keeps the session until it is closed.
     let server: ServerLoop
-    // Debug builds check that its accesses do not overlap; that costs as much as most of them do.
-    #if !DEBUG
-        @exclusivity(unchecked)
-    #endif
     var connection: ServerConnection
     /// The number of the current request.
     private(set) var requestNumber: UInt64 = 0
