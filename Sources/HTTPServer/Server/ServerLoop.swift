@@ -13,10 +13,6 @@ final class ServerLoop {
     let readBuffer: UnsafeMutableRawBufferPointer
     /// The buffer into which streams write each piece.
     var content: [UInt8] = []
-    // Debug builds check that its accesses do not overlap.
-    #if !DEBUG
-        @exclusivity(unchecked)
-    #endif
     var buffers = ConnectionBuffers()
     let requestIDs: RequestIDGenerator
     let requestCounter: RequestCounter
