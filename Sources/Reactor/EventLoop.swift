@@ -13,10 +13,7 @@ import Synchronization
 /// Other threads reach it through `remote`.
 package final class EventLoop {
     /// The moment this turn began; read from the clock once per turn.
-    package var now: Instant { Instant(nanoseconds: turnBegan.load(ordering: .relaxed)) }
-    /// Atomic although only one thread reads it: a plain variable is checked for exclusive access
-    /// at each of the many reads in a turn.
-    private let turnBegan: Atomic<Int64>
+    package private(set) var now: Instant
     package let remote: LoopRemote
 
     /// The main object of the thread, which jobs from other threads cannot capture.
@@ -58,7 +55,7 @@ package final class EventLoop {
     init(remote: LoopRemote, poller: consuming Poller) {
         self.poller = poller
         self.remote = remote
-        turnBegan = Atomic(MonotonicClock.now.nanoseconds)
+        now = MonotonicClock.now
     }
 
     /// Makes the poller of a future loop, before its thread exists: if the system is out of
@@ -157,7 +154,7 @@ package final class EventLoop {
             wakes.wake()
             let ready = try poller.wait(remote.prepareToWait() ? timeUntilNextDeadline : .zero)
             remote.hasWoken()
-            turnBegan.store(MonotonicClock.now.nanoseconds, ordering: .relaxed)
+            now = MonotonicClock.now
             for index in 0..<ready {
                 let (token, readiness) = poller.ready(at: index)
                 if token != Self.mailboxToken { dispatch(token, readiness) }
