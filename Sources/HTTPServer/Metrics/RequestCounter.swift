@@ -5,11 +5,7 @@ import HTTP1
 
 /// Counts the requests of one loop by route, method and status, and their latencies by route.
 ///
-/// Only the loop's thread uses it, so that a request costs some additions and one look at the
-/// clock. The numbers lie in allocated memory, because Swift checks the exclusive access to an
-/// array property each time, which costs more than the counting.
-///
-/// `GET /metrics` shows the numbers.
+/// Only the loop's thread uses it. `GET /metrics` shows the numbers.
 final class RequestCounter {
     /// A request that waits for its response.
     struct Measured {
@@ -18,12 +14,24 @@ final class RequestCounter {
         fileprivate let began: Instant
     }
 
-    private enum Total: Int, CaseIterable {
-        case inFlight, received, sent
+    /// The numbers of one route.
+    private struct Route {
+        /// Responses by method, then by the index of the status.
+        var responses: [UInt64] = Array(repeating: 0, count: methods.count * statusLimit)
+        /// Requests by latency bucket.
+        var latencies: [UInt64] = Array(repeating: 0, count: bounds.count + 1)
+        /// The sum of the latencies.
+        var nanoseconds: UInt64 = 0
+
+        mutating func add(response index: Int, nanoseconds taken: Int64) {
+            responses[index] &+= 1
+            latencies[bounds.firstIndex { taken <= $0 } ?? bounds.count] &+= 1
+            nanoseconds &+= UInt64(taken)
+        }
     }
 
-    /// The columns of `answered`, route by route; the last one counts all methods without a name.
-    fileprivate static let methods = [
+    /// The names of the methods; the last one stands for all others.
+    private static let methods: [String] = [
         "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "other",
     ]
     /// The number of statuses that are counted apart; further ones are counted together, as 0.
@@ -33,93 +41,47 @@ final class RequestCounter {
         50_000, 100_000, 250_000, 500_000, 1_000_000, 5_000_000, 10_000_000, 50_000_000,
         100_000_000, 1_000_000_000, 10_000_000_000, 60_000_000_000,
     ]
-    private static let noPlace = UInt8.max
 
-    /// Where the numbers of one route lie: its responses by method, then by the place of the
-    /// status; its requests by latency bucket; the sum of their latencies in nanoseconds.
-    private enum Column {
-        // Numbers instead of `methods.count` and `bounds.count` + 1, which each request would load.
-        static let latencies = 8 * statusLimit
-        static let nanoseconds = latencies + 13
-        static let count = nanoseconds + 1
-    }
-
-    private let bounds: UnsafeMutableBufferPointer<Int64>
-    /// The numbers of each route; `nil` until its first response, so that unused routes cost none.
-    private let routes: UnsafeMutableBufferPointer<UnsafeMutableBufferPointer<UInt64>?>
-    private let totals: UnsafeMutableBufferPointer<UInt64>
-    /// The place of the status 100 + index in `statuses`.
-    private let places: UnsafeMutableBufferPointer<UInt8>
+    /// `nil` until the route's first response, so that unused routes cost no memory.
+    private var routes: [Route?]
     /// The statuses that are counted apart, in the order in which they occurred.
     private var statuses: [UInt16] = []
+    private var inFlight = 0
+    private var bytesReceived: UInt64 = 0
+    private var bytesSent: UInt64 = 0
 
     /// `routes` is the number of routes.
-    init(routes: Int) {
-        self.routes = .allocate(capacity: routes)
-        self.routes.initialize(repeating: nil)
-        totals = Self.zeros(Total.allCases.count)
-        places = .allocate(capacity: 500)
-        places.initialize(repeating: Self.noPlace)
-        bounds = .allocate(capacity: Self.bounds.count)
-        _ = bounds.initialize(from: Self.bounds)
-    }
+    init(routes: Int) { self.routes = Array(repeating: nil, count: routes) }
 
-    deinit {
-        for numbers in routes { numbers?.deallocate() }
-        routes.deallocate()
-        totals.deallocate()
-        places.deallocate()
-        bounds.deallocate()
-    }
+    func received(_ bytes: Int) { bytesReceived &+= UInt64(bytes) }
 
-    private static func zeros(_ count: Int) -> UnsafeMutableBufferPointer<UInt64> {
-        let numbers = UnsafeMutableBufferPointer<UInt64>.allocate(capacity: count)
-        numbers.initialize(repeating: 0)
-        return numbers
-    }
-
-    func received(_ bytes: Int) { totals[Total.received.rawValue] &+= UInt64(bytes) }
-
-    func sent(_ bytes: Int) { totals[Total.sent.rawValue] &+= UInt64(bytes) }
+    func sent(_ bytes: Int) { bytesSent &+= UInt64(bytes) }
 
     /// Counts a complete request; `method` is `nil` if it is malformed.
     func begin(_ route: Int, _ method: HTTPMethod?, at now: Instant) -> Measured {
-        totals[Total.inFlight.rawValue] &+= 1
-        return Measured(route: route, method: Self.place(of: method), began: now)
+        inFlight += 1
+        return Measured(route: route, method: Self.index(of: method), began: now)
     }
 
     func end(_ request: Measured, _ status: HTTPStatus, at now: Instant) {
-        totals[Total.inFlight.rawValue] &-= 1
-        let numbers = numbers(of: request.route)
-        numbers[request.method * Self.statusLimit + place(of: status)] &+= 1
+        inFlight -= 1
+        let response = request.method * Self.statusLimit + index(of: status)
         let taken = max(0, now.nanoseconds &- request.began.nanoseconds)
-        var bucket = 0
-        while bucket < bounds.count, taken > bounds[bucket] { bucket += 1 }
-        numbers[Column.latencies + bucket] &+= 1
-        numbers[Column.nanoseconds] &+= UInt64(taken)
-    }
-
-    private func numbers(of route: Int) -> UnsafeMutableBufferPointer<UInt64> {
-        if let numbers = routes[route] { return numbers }
-        let numbers = Self.zeros(Column.count)
-        routes[route] = numbers
-        return numbers
+        if routes[request.route] == nil { routes[request.route] = Route() }
+        routes[request.route]?.add(response: response, nanoseconds: taken)
     }
 
     /// Ends a request whose client has disconnected before the response.
-    func abandon(_ request: Measured) { totals[Total.inFlight.rawValue] &-= 1 }
+    func abandon(_ request: Measured) { inFlight -= 1 }
 
-    private func place(of status: HTTPStatus) -> Int {
-        let index = Int(status.code) - 100
-        if places[index] == Self.noPlace {
-            let place = min(statuses.count, Self.statusLimit - 1)
-            if place < Self.statusLimit - 1 { statuses.append(status.code) }
-            places[index] = UInt8(place)
-        }
-        return Int(places[index])
+    private func index(of status: HTTPStatus) -> Int {
+        if let index = statuses.firstIndex(of: status.code) { return index }
+        guard statuses.count < Self.statusLimit - 1 else { return statuses.count }
+        statuses.append(status.code)
+        return statuses.count - 1
     }
 
-    private static func place(of method: HTTPMethod?) -> Int {
+    private static func index(of method: HTTPMethod?) -> Int {
         switch method {
         case .get: 0
         case .head: 1
@@ -134,13 +96,13 @@ final class RequestCounter {
 
     /// Adds all numbers to `sum`; `routes` are the names of the routes.
     func add(to sum: inout ServerMeasurements, routes: [String]) {
-        sum.inFlight += Int(totals[Total.inFlight.rawValue])
-        sum.bytesReceived &+= totals[Total.received.rawValue]
-        sum.bytesSent &+= totals[Total.sent.rawValue]
+        sum.inFlight += inFlight
+        sum.bytesReceived &+= bytesReceived
+        sum.bytesSent &+= bytesSent
         for (route, numbers) in zip(routes, self.routes) {
             guard let numbers else { continue }
-            for (place, count) in numbers[..<Column.latencies].enumerated() where count > 0 {
-                let (method, column) = place.quotientAndRemainder(dividingBy: Self.statusLimit)
+            for (index, count) in numbers.responses.enumerated() where count > 0 {
+                let (method, column) = index.quotientAndRemainder(dividingBy: Self.statusLimit)
                 let kind = ServerMeasurements.Kind(
                     route: route,
                     method: Self.methods[method],
@@ -149,9 +111,8 @@ final class RequestCounter {
                 sum.requests[kind, default: 0] += count
             }
             var total = sum.latencies[route] ?? ServerMeasurements.Latencies()
-            let buckets = numbers[Column.latencies..<Column.nanoseconds]
-            for (bucket, count) in buckets.enumerated() { total.buckets[bucket] += count }
-            total.seconds += Double(numbers[Column.nanoseconds]) / 1e9
+            for (bucket, count) in numbers.latencies.enumerated() { total.buckets[bucket] += count }
+            total.seconds += Double(numbers.nanoseconds) / 1e9
             sum.latencies[route] = total
         }
     }
