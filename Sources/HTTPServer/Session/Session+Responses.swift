@@ -285,37 +285,21 @@ final class RequestLog {
 }
 
 /// Generates request IDs of 15 characters: eight random ones for the loop, and a counter.
-///
-/// Both lie in allocated memory, as the numbers of `RequestCounter` do.
 final class RequestIDGenerator {
-    private let count: UnsafeMutablePointer<UInt64>
+    private var count: UInt64 = 0
     /// The last ID.
-    private let text: UnsafeMutableBufferPointer<UInt8>
+    private var text: [UInt8] = Array(repeating: alphabet[0], count: 15)
 
     init(seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        count = .allocate(capacity: 1)
-        count.initialize(to: 0)
-        text = .allocate(capacity: 15)
-        text.initialize(repeating: Self.alphabet[0])
         write(random.next(), at: 0..<8)
     }
 
-    deinit {
-        count.deallocate()
-        text.deallocate()
-    }
-
     func next() -> String {
-        count.pointee &+= 1
-        let last = Int(count.pointee & 31)
-        if last == 0 {
-            write(count.pointee, at: 8..<15)
-        } else {
-            text[14] = Self.alphabet[last]
-        }
-        // A string of 15 bytes needs no allocation.
-        return String(unsafeUninitializedCapacity: 15) { $0.initialize(fromContentsOf: text) }
+        count &+= 1
+        // Only the last digit changes, unless there is a carry.
+        write(count, at: count & 31 == 0 ? 8..<15 : 14..<15)
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// The client's ID, if it has 1 to 128 visible ASCII characters.
@@ -326,13 +310,13 @@ final class RequestIDGenerator {
         return id
     }
 
-    private func write(_ number: UInt64, at places: Range<Int>) {
+    private func write(_ number: UInt64, at indices: Range<Int>) {
         var rest = number
-        for index in places.reversed() {
+        for index in indices.reversed() {
             text[index] = Self.alphabet[Int(rest & 31)]
             rest >>= 5
         }
     }
 
-    private static let alphabet = Array("0123456789abcdefghjkmnpqrstvwxyz".utf8)
+    private static let alphabet: [UInt8] = Array("0123456789abcdefghjkmnpqrstvwxyz".utf8)
 }
