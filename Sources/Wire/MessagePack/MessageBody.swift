@@ -27,7 +27,7 @@ extension MessageBody {
 }
 
 /// Every field name of protocol §4.
-enum FieldKey {
+enum FieldKey: CaseIterable {
     case address, algorithm, buffer, error, from, incarnation, isJoin, metadata, name, nodes, node
     case payload, port, sequenceNumber, sourceAddress, sourceNode, sourcePort, state, target
     case userMessageLength, userStateLength, versions, wantsNack
@@ -63,57 +63,8 @@ enum FieldKey {
 
     /// The key with this name; compares the bytes without making a string.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard let candidate = Self.candidate(bytes), candidate.matches(bytes) else { return nil }
-        self = candidate
-    }
-
-    /// The only key that has this length and these one or two letters.
-    private static func candidate(_ bytes: UnsafeRawBufferPointer) -> FieldKey? {
-        switch bytes.count {
-        case 3: bytes[0] == UInt8(ascii: "V") ? .versions : .buffer
-        case 4: fourLetters(bytes)
-        case 5: fiveLetters(bytes)
-        case 6: .target
-        case 7: .payload
-        case 10: tenLetters(bytes)
-        case 11: .incarnation
-        case 12: .userStateLength
-        default: nil
-        }
-    }
-
-    private static func fourLetters(_ bytes: UnsafeRawBufferPointer) -> FieldKey? {
-        switch bytes[0] {
-        case UInt8(ascii: "A"): bytes[1] == UInt8(ascii: "d") ? .address : .algorithm
-        case UInt8(ascii: "F"): .from
-        case UInt8(ascii: "J"): .isJoin
-        case UInt8(ascii: "M"): .metadata
-        case UInt8(ascii: "P"): .port
-        default:
-            switch bytes[2] {
-            case UInt8(ascii: "d"): .node
-            case UInt8(ascii: "m"): .name
-            default: .wantsNack
-            }
-        }
-    }
-
-    private static func fiveLetters(_ bytes: UnsafeRawBufferPointer) -> FieldKey? {
-        switch bytes[1] {
-        case UInt8(ascii: "e"): .sequenceNumber
-        case UInt8(ascii: "o"): .nodes
-        case UInt8(ascii: "r"): .error
-        default: .state
-        }
-    }
-
-    private static func tenLetters(_ bytes: UnsafeRawBufferPointer) -> FieldKey? {
-        switch bytes[6] {
-        case UInt8(ascii: "A"): .sourceAddress
-        case UInt8(ascii: "N"): .sourceNode
-        case UInt8(ascii: "P"): .sourcePort
-        default: .userMessageLength
-        }
+        guard let key = Self.allCases.first(where: { $0.matches(bytes) }) else { return nil }
+        self = key
     }
 
     private func matches(_ bytes: UnsafeRawBufferPointer) -> Bool {
