@@ -103,30 +103,9 @@ struct SentMessageCache: Sendable {
         var bytes = 16 * 1024 * 1024
     }
 
-    /// The last 16 bytes of an id, which are random (`MessageID`): cheaper to hash than the text.
-    private struct Key: Hashable {
-        private var words: (UInt64, UInt64) = (0, 0)
-
-        init(_ id: String) {
-            var id = id
-            id.withUTF8 { bytes in
-                withUnsafeMutableBytes(of: &words) {
-                    $0.copyBytes(from: UnsafeRawBufferPointer(bytes).suffix(16))
-                }
-            }
-        }
-
-        static func == (a: Self, b: Self) -> Bool { a.words == b.words }
-
-        func hash(into hasher: inout Hasher) {
-            hasher.combine(words.0)
-            hasher.combine(words.1)
-        }
-    }
-
     private let limits: Limits
-    private var messages: [Key: SentMessage] = [:]
-    private var order: Deque<(key: Key, size: Int)> = []
+    private var messages: [String: SentMessage] = [:]
+    private var order: Deque<(id: String, size: Int)> = []
     private(set) var bytes = 0
     /// The number of messages that were removed for newer ones.
     private(set) var forgotten: UInt64 = 0
@@ -135,36 +114,32 @@ struct SentMessageCache: Sendable {
 
     var count: Int { messages.count }
 
-    subscript(id: String) -> SentMessage? {
-        guard let message = messages[Key(id)], message.id == id else { return nil }
-        return message
-    }
+    subscript(id: String) -> SentMessage? { messages[id] }
 
     /// Adds a new message.
     mutating func add(_ message: SentMessage) {
         let size = message.size
-        let key = Key(message.id)
-        messages[key] = message
-        order.append((key, size))
+        messages[message.id] = message
+        order.append((message.id, size))
         bytes += size
         while messages.count > limits.messages || bytes > limits.bytes,
             let oldest = order.popFirst()
         {
-            messages[oldest.key] = nil
+            messages[oldest.id] = nil
             bytes -= oldest.size
             forgotten += 1
         }
     }
 
     /// Removes a message; its entry in `order` is skipped later.
-    mutating func remove(_ id: String) { messages[Key(id)] = nil }
+    mutating func remove(_ id: String) { messages[id] = nil }
 
     /// Notes the new status of one copy.
     ///
     /// - Returns: the message; `nil` if it was removed, or if the copy has this status or a later
     ///   one.
     mutating func update(_ id: String, _ index: Int, _ copy: SentCopy) -> SentMessage? {
-        guard let place = messages.index(forKey: Key(id)), messages.values[place].id == id,
+        guard let place = messages.index(forKey: id),
             messages.values[place].copies.indices.contains(index),
             copy.status.isLater(than: messages.values[place].copies[index].status)
         else { return nil }
