@@ -46,6 +46,7 @@ let core: [Target] = [
     module("HTTP1", "Determinism"),
     module("GatewayAPI", "JSONText"),
     module("MulticastDNS"),
+    module("Counting"),
     module("PrometheusText", coreMetrics),
 ]
 
@@ -63,9 +64,9 @@ let cLibraries: [Target] = [
 /// Descriptors, threads, files.
 let edges: [Target] = [
     module("Reactor", "CLinux", "Determinism", heap),
-    module("Journal", "CSQLite", "Reactor", "Determinism", deque),
+    module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", deque),
     module("TLS", "COpenSSL", "Reactor"),
-    module("HTTPServer", "HTTP1", "Reactor", "TLS", "Determinism", logging),
+    module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
     module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism"),
     module("YAMLText", "CYAML"),
     module("Terminal", "CLinux"),
@@ -73,7 +74,7 @@ let edges: [Target] = [
         name: "Memberlist",
         dependencies: [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
-            "Reactor", logging, metrics, deque,
+            "Reactor", "Counting", logging, metrics, deque,
         ]
     ),
     .target(
@@ -81,7 +82,7 @@ let edges: [Target] = [
         dependencies: [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", logging, deque,
+            "Determinism", "Serf", "Wire", "Counting", logging, deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -135,6 +136,7 @@ let testing: [Target] = [
     tests("Simulation", "Simulation"),
     tests("HTTP1", "HTTP1", "HTTPVectors", data: ["Vectors"]),
     tests("MulticastDNS", "MulticastDNS"),
+    tests("Counting", "Counting"),
     tests("PrometheusText", "PrometheusText"),
     tests("Reactor", "Reactor"),
     tests("Journal", "Journal", "journal-writer"),

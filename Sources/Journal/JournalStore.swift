@@ -169,6 +169,7 @@ package struct JournalStatistics: Equatable, Sendable {
     package var pings = InboxRoom()
     package var inboxMessages: Int { messages.messages + pings.messages }
     package var inboxBytes: Int { messages.bytes + pings.bytes }
+    package var inboxForgotten: UInt64 { messages.forgotten + pings.forgotten }
     package var outboxMessages = 0
     package var outboxBytes = 0
     /// The identity under which messages are posted to the outbox now.

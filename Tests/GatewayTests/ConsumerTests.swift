@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
 import Journal
 import TestSupport
@@ -175,7 +176,7 @@ import Testing
         var wanted = ConsumerQueue.Wanted(consumer: "jobs")
         wanted.wait = .seconds(300)
         let waiting = Task { [wanted] in try await queue.lease(wanted) }
-        try eventually { queue.statistics.queues["consumers-waiting"] == 1 }
+        try eventually { queue.readings.gauges["consumers-waiting"] == 1 }
         queue.endWaits()
         #expect(try await waiting.value == .leased(Lease()))
         #expect(try await queue.lease(wanted) == .leased(Lease()))

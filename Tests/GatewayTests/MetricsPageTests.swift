@@ -55,47 +55,26 @@ import Testing
         try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
     }
 
-    /// Counts without a rule: another family has the same number, or their sum.
-    private static let shownElsewhere: Set = [
-        // The node reports these, and those that begin with `dropped-`, through swift-metrics.
-        "packet-bytes-received", "packet-bytes-sent", "stream-bytes-sent", "streams-accepted",
-        "push-pulls-dialled", "alive-accepted", "suspect-accepted", "dead-accepted",
-        "probes-degraded", "suspicion-timeouts-degraded", "push-pull-state-bytes",
-        "quarantined-packet-sources", "quarantined-stream-sources",
-        // Sums over the outcomes of copies.
-        "messages-sent", "messages-failed",
-        // Sums over the statuses of requests, and one of the reasons of malformed ones.
-        "http-requests", "http-timeouts", "http-responses-1xx", "http-responses-2xx",
-        "http-responses-3xx", "http-responses-4xx", "http-responses-5xx",
-    ]
-
-    @Test func `everything that the API counts is told to Prometheus, and nothing else`()
+    @Test func `every family has a value, unless it waits for its first reason or for TLS`()
         async throws
     {
+        let endings = ["refused_total", "ended_total", "_timestamp_seconds"]
+        for family in try await Self.page().families
+        where !endings.contains(where: family.name.hasSuffix) {
+            #expect(!family.samples.isEmpty, "\(family.name) has no value")
+        }
+    }
+
+    @Test func `a counter is not confused with the queue of the same name`() async throws {
         try await Self.withNode { served in
-            let me: SelfBody = try served.ask("GET /self").decoded()
-            let names = Set(me.counters.keys).union(me.queues.keys)
-            let shown = names.filter { name in
-                Self.shownElsewhere.contains(name) || name.hasPrefix("dropped-")
-                    || CountRule.all.contains { $0.covers(name) }
+            let broadcasts = try served.ask("GET /self").decoded(SelfBody.self).counters[
+                "user-broadcasts"
+            ]
+            try #require(broadcasts == 1)
+            try eventually {
+                try served.metrics().value("pingd_queue_depth", ["queue": "user-broadcasts"]) == 0
             }
-            #expect(names.subtracting(shown) == [])
-            #expect(Self.shownElsewhere.subtracting(names) == [])
-            let page = try served.metrics()
-            for rule in CountRule.all where !names.contains(where: rule.covers) {
-                // Those whose labels are reasons begin with the first one; this node has no TLS.
-                #expect(
-                    ["refused_total", "ended_total", "_timestamp_seconds"]
-                        .contains { rule.description.name.hasSuffix($0) },
-                    "\(rule.description.name)"
-                )
-            }
-            for family in page.families
-            where !["refused_total", "ended_total", "_timestamp_seconds"]
-                .contains(where: family.name.hasSuffix)
-            {
-                #expect(!family.samples.isEmpty, "\(family.name) has no value")
-            }
+            #expect(try served.metrics().value("pingd_broadcasts_total") == 1)
         }
     }
 
@@ -151,15 +130,15 @@ import Testing
             #expect(described[name] == nil, "\(name) is described twice")
             described[name] = (cells[1], cells[2], Set(labels), cells[4])
         }
-        #expect(Set(described.keys).symmetricDifference(page.families.map(\.name)) == [])
+        #expect(Set(described.keys).subtracting(page.families.map(\.name)) == [])
         for family in page.families {
-            let words = try #require(described[family.name])
-            #expect(words.type == family.type, "\(family.name)")
-            #expect(words.help == family.help, "\(family.name)")
             let unit = ["bytes", "seconds"].first { family.name.contains("_\($0)") } ?? ""
-            #expect(words.unit == unit, "\(family.name)")
-            let labels = family.samples.isEmpty ? words.labels : family.labels
-            #expect(words.labels == labels, "\(family.name)")
+            let found = described[family.name]
+            let labels = family.samples.isEmpty ? found?.labels ?? [] : family.labels
+            let names = labels.sorted().map { "`\($0)`" }.joined(separator: ", ")
+            let row = "| `\(family.name)` | \(family.type) | \(unit) | \(names) | \(family.help) |"
+            let isDescribed = found.map { $0 == (family.type, unit, labels, family.help) } ?? false
+            #expect(isDescribed, "docs/metrics.md needs this row:\n\(row)")
         }
     }
 
@@ -241,12 +220,5 @@ import Testing
         #expect(names.count >= 15)
         let served = Set(try await page().families.map(\.name))
         #expect(names.subtracting(served) == [])
-    }
-}
-
-extension CountRule {
-    /// Whether the rule shows the count with this name.
-    fileprivate func covers(_ name: String) -> Bool {
-        series.contains { $0.name == name } || rest.map { name.hasPrefix($0.prefix) } ?? false
     }
 }

@@ -32,7 +32,7 @@ import Testing
             names["memberlist.quarantine{kind=\(kind)}"] = "gauge"
         }
         for drop in MembershipStatistics().drops {
-            names["memberlist.dropped{reason=\(drop.name)}"] = "counter"
+            names["memberlist.dropped{reason=\(drop.key)}"] = "counter"
         }
         return names
     }()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Determinism
 import HTTPServer
 package import Memberlist
@@ -13,7 +14,7 @@ import Synchronization
 ///
 /// `CallQueue` makes the decisions; this class adds the lock, the clock, and the waiting callers.
 package final class CallBroker: Sendable {
-    private struct State {
+    struct State {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
         var callers = WaiterTable<UInt64, CallQueue.Ending>()
@@ -26,17 +27,10 @@ package final class CallBroker: Sendable {
     let topic = Topic()
     /// The most bytes that the body of a call or a reply may have.
     let bodyLimit: Int
-    /// The first word of the names of all counts.
-    private let counted: String
 
-    package init(
-        _ limits: CallQueueLimits = CallQueueLimits(),
-        bodyLimit: Int = 1 << 20,
-        countedAs counted: String = "rpc"
-    ) {
+    package init(_ limits: CallQueueLimits = CallQueueLimits(), bodyLimit: Int = 1 << 20) {
         state = Mutex(State(queue: CallQueue(limits)))
         self.bodyLimit = bodyLimit
-        self.counted = counted
     }
 
     // MARK: Callers
@@ -164,23 +158,38 @@ package final class CallBroker: Sendable {
         }
     }
 
-    /// The counters and the sizes of the queue, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        state.withLock { state in
-            var counters: [String: UInt64] = [:]
-            for (outcome, count) in state.outcomes {
-                counters["\(counted)-ended-\(outcome)"] = count
-            }
-            return (
-                counters,
-                [
-                    "\(counted)-waiting": UInt64(state.queue.waitingCount),
-                    "\(counted)-leased": UInt64(state.queue.leasedCount),
-                    "\(counted)-bytes": UInt64(state.queue.bytes),
-                ]
-            )
-        }
+    /// Reads `callMetrics` or `queryMetrics`, whichever this broker is for.
+    func readings(_ metrics: [Metric<State>]) -> Readings {
+        state.withLock { Readings(metrics, of: $0) }
     }
+
+    static let callMetrics: [Metric<State>] = [
+        .counter(
+            "rpc_calls_ended",
+            "Calls to applications of this node, by result.",
+            by: "outcome",
+            prefix: "rpc-ended-"
+        ) { $0.outcomes },
+        .gauge("rpc_calls_waiting", "Calls waiting for a worker.", named: "rpc-waiting") {
+            $0.queue.waitingCount
+        },
+        .gauge("rpc_calls_leased", "Calls that a worker is handling.", named: "rpc-leased") {
+            $0.queue.leasedCount
+        },
+        .gauge("rpc_bytes", "Bytes of those calls.") { $0.queue.bytes },
+    ]
+
+    static let queryMetrics: [Metric<State>] = [
+        .counter(
+            "queries_ended",
+            "Queries to applications of this node, by result.",
+            by: "outcome",
+            prefix: "queries-ended-"
+        ) { $0.outcomes },
+        .gauge("queries_waiting", "Queries waiting for a worker.") { $0.queue.waitingCount },
+        .gauge("queries_leased", "Queries that a worker is handling.") { $0.queue.leasedCount },
+        .gauge("queries_bytes", "Bytes of those queries.") { $0.queue.bytes },
+    ]
 
     /// Returns 128 random bits in hexadecimal.
     private static func newID() -> String {

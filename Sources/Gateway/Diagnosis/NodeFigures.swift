@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import DequeModule
 import Determinism
 import Journal
@@ -30,9 +31,9 @@ struct NodeFigures: Sendable {
     var healthScore = 0
     /// Whether members have fallen silent lately, which worsens the health score as well.
     var hasSilentMembers = false
-    /// The present lengths of queues, by their names in `GET /self`.
-    var queues: [String: UInt64] = [:]
-    /// By how much counters have grown recently, by their names in `GET /self`.
+    /// The present lengths of queues, and the other gauges.
+    var queues = CountsByName()
+    /// By how much counters have grown recently.
     var growth = RecentCounts.Growth()
     /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
     var certificateTime: Duration?
@@ -41,21 +42,31 @@ struct NodeFigures: Sendable {
     var stored: Stored?
 }
 
-/// Remembers some counters of the last ten minutes, to tell present trouble from that of last week.
+/// Numbers of `GET /self`, which findings read by the constants of `CountName`.
+struct CountsByName: Sendable {
+    var values: [String: UInt64] = [:]
+
+    /// 0 if the node lacks the part that counts this number.
+    subscript(name: CountName) -> UInt64 { values[name.text] ?? 0 }
+
+    @available(*, unavailable, message: "a misspelt name would read as 0; use a constant")
+    subscript(name: String) -> UInt64 { 0 }
+
+    func sum(_ names: [CountName]) -> UInt64 { names.reduce(0) { $0 + self[$1] } }
+
+    /// The numbers whose names begin with `prefix`, by the rest of the name.
+    func all(_ prefix: CountName) -> [(rest: String, value: UInt64)] {
+        values.filter { $0.key.hasPrefix(prefix.text) }
+            .map { (String($0.key.dropFirst(prefix.text.count)), $0.value) }
+    }
+}
+
+/// Remembers the counters of the last ten minutes, to tell present trouble from that of last week.
 final class RecentCounts: Sendable {
     /// By how much counters have grown, and in what time.
     struct Growth: Sendable {
-        var counts: [String: UInt64] = [:]
+        var counts = CountsByName()
         var period: Duration = .zero
-
-        subscript(name: String) -> UInt64 { counts[name] ?? 0 }
-
-        /// The sum of the counters whose names begin with `prefix`.
-        func sum(prefix: String, where isWanted: (String) -> Bool = { _ in true }) -> UInt64 {
-            counts.reduce(0) { sum, count in
-                count.key.hasPrefix(prefix) && isWanted(count.key) ? sum + count.value : sum
-            }
-        }
     }
 
     private struct Sample: Sendable {
@@ -67,10 +78,6 @@ final class RecentCounts: Sendable {
     private static let interval = Duration.seconds(120)
     /// Ten minutes, and the sample before them.
     private static let kept = 6
-    private static let prefixes = ["dropped-", "copies-", "http-connections-refused"]
-    private static let names: Set = [
-        "pauses", "refutations", "http-accept-failures", "inbox-messages-lost", "packets-overrun",
-    ]
 
     private let samples = Mutex<Deque<Sample>>([])
 
@@ -87,9 +94,9 @@ final class RecentCounts: Sendable {
     }
 
     func add(_ counters: [String: UInt64], at now: Instant) {
-        let watched = counters.filter { $0.value > 0 && Self.isWatched($0.key) }
+        let sample = Sample(at: now, counters: counters.filter { $0.value > 0 })
         samples.withLock { samples in
-            samples.append(Sample(at: now, counters: watched))
+            samples.append(sample)
             if samples.count > Self.kept { samples.removeFirst() }
         }
     }
@@ -98,15 +105,11 @@ final class RecentCounts: Sendable {
     func growth(to counters: [String: UInt64], at now: Instant) -> Growth {
         guard let oldest = samples.withLock({ $0.first }) else { return Growth() }
         var growth = Growth(period: now - oldest.at)
-        for (name, count) in counters where Self.isWatched(name) {
+        for (name, count) in counters {
             // A counter that is new has begun at zero.
             let before = oldest.counters[name] ?? 0
-            if count > before { growth.counts[name] = count - before }
+            if count > before { growth.counts.values[name] = count - before }
         }
         return growth
-    }
-
-    private static func isWatched(_ name: String) -> Bool {
-        names.contains(name) || prefixes.contains { name.hasPrefix($0) }
     }
 }

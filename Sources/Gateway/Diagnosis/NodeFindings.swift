@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
+import HTTPServer
 import Journal
 import Memberlist
 
@@ -55,7 +57,7 @@ enum NodeFindings {
     /// The node's own pauses and late answers, which make others look silent.
     private static func ownState(_ node: NodeFigures) -> [FindingBody] {
         var evidence: [String] = []
-        let (pauses, refutations) = (node.growth["pauses"], node.growth["refutations"])
+        let (pauses, refutations) = (node.growth.counts[.pauses], node.growth.counts[.refutations])
         let time = recently(node)
         if pauses > 1 {
             evidence.append("It was paused for a second or more, \(pauses) times \(time).")
@@ -82,7 +84,7 @@ enum NodeFindings {
     private static func packets(_ node: NodeFigures) -> [FindingBody] {
         var findings: [FindingBody] = []
         let time = recently(node)
-        let lost = node.growth["packets-overrun"]
+        let lost = node.growth.counts[.packetsOverrun]
         if lost > 0 {
             findings.append(
                 FindingBody(
@@ -94,7 +96,7 @@ enum NodeFindings {
                 )
             )
         }
-        let versions = node.growth["dropped-incompatible-versions"]
+        let versions = node.growth.counts[.droppedIncompatibleVersions]
         if versions > 0 {
             findings.append(
                 FindingBody(
@@ -108,7 +110,8 @@ enum NodeFindings {
                 )
             )
         }
-        let foreign = node.growth.sum(prefix: "dropped-", where: isForeign)
+        let drops = node.growth.counts.all(.dropped)
+        let foreign = drops.filter { isForeign($0.rest) }.reduce(0) { $0 + $1.value }
         if foreign >= 10 {
             findings.append(
                 FindingBody(
@@ -122,7 +125,7 @@ enum NodeFindings {
                 )
             )
         }
-        let dropped = node.growth.sum(prefix: "dropped-") { !isForeign($0) }
+        let dropped = drops.reduce(0) { $0 + $1.value } - foreign
         if node.growth.period > .seconds(60), Double(dropped) > node.growth.period / .seconds(1) {
             findings.append(dropping(dropped, node))
         }
@@ -130,22 +133,23 @@ enum NodeFindings {
     }
 
     private static func dropping(_ dropped: UInt64, _ node: NodeFigures) -> FindingBody {
-        let reasons = node.growth.counts.filter { $0.key.hasPrefix("dropped-") }
-            .sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        let reasons = node.growth.counts.all(.dropped).sorted {
+            ($1.value, $0.rest) < ($0.value, $1.rest)
+        }
         return FindingBody(
             .packetsDropped,
             .warning,
             of: node.name,
             "\(node.name) dropped \(dropped) packets and messages \(recently(node)).",
             advice: "To see the senders in its log, start it with --log-level debug.",
-            evidence: reasons.prefix(3).map { "\($0.key.dropFirst(8)): \($0.value)." }
+            evidence: reasons.prefix(3).map { "\($0.rest): \($0.value)." }
         )
     }
 
-    /// Whether a counter of dropped packets means another key or label.
-    private static func isForeign(_ counter: String) -> Bool {
+    /// Whether the reason of a drop means another key or label.
+    private static func isForeign(_ reason: String) -> Bool {
         ["label-mismatch", "no-key-fits", "encrypted", "envelope-version"]
-            .contains { counter.hasSuffix($0) }
+            .contains { reason.hasSuffix($0) }
     }
 
     private static func certificate(_ node: NodeFigures) -> [FindingBody] {
@@ -182,8 +186,9 @@ enum NodeFindings {
                 )
             )
         }
-        let failures = node.growth["http-accept-failures"]
-        let refused = node.growth.sum(prefix: "http-connections-refused") + failures
+        let refused = node.growth.counts.sum([
+            .connectionsRefused, .connectionsRefusedForAddress, .acceptFailures,
+        ])
         if refused > 0 {
             findings.append(
                 FindingBody(
@@ -201,7 +206,7 @@ enum NodeFindings {
 
     private static func messages(_ node: NodeFigures) -> [FindingBody] {
         var findings: [FindingBody] = []
-        let waiting = node.queues["messages-waiting"] ?? 0
+        let waiting = node.queues[.messagesWaiting]
         if waiting > 1_000 {
             findings.append(
                 FindingBody(
@@ -213,8 +218,8 @@ enum NodeFindings {
                 )
             )
         }
-        let copies = node.growth.sum(prefix: "copies-")
-        let failed = node.growth.sum(prefix: "copies-") { !$0.hasSuffix("-sent") }
+        let failed = node.growth.counts.sum(CountName.failedCopies)
+        let copies = node.growth.counts.sum(CountName.sentCopies) + failed
         if failed >= 10, failed > copies / 10 {
             findings.append(
                 FindingBody(
@@ -243,7 +248,7 @@ extension NodeFindings {
     ) -> [FindingBody] {
         var findings: [FindingBody] = []
         if let trouble = stored.trouble {
-            let lost = node.growth["inbox-messages-lost"]
+            let lost = node.growth.counts[.inboxMessagesLost]
             findings.append(
                 FindingBody(
                     .journalFailing,
@@ -269,7 +274,7 @@ extension NodeFindings {
             )
         }
         let limits = stored.limits
-        let (held, bytes) = (node.queues["outbox-messages"] ?? 0, node.queues["outbox-bytes"] ?? 0)
+        let (held, bytes) = (node.queues[.outboxMessages], node.queues[.outboxBytes])
         if held > limits.outboxMessages / 2 || bytes > limits.outboxBytes / 2 {
             findings.append(
                 FindingBody(

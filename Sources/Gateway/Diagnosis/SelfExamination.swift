@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
 import Journal
 import Memberlist
@@ -15,7 +16,7 @@ struct SelfExamination: Sendable {
         var troubles: [MemberTrouble]
         /// Findings about this node itself.
         var own: [FindingBody]
-        /// Whether `GET /readyz` would say so.
+        /// Whether `GET /readyz` would return 200.
         var isReady: Bool
     }
 
@@ -37,7 +38,7 @@ struct SelfExamination: Sendable {
         let now = WallClock.microseconds / 1_000
         let roster = access.roster.soFar
         let troubles = MemberWatch(history: history).troubles(in: roster, at: now)
-        let (counters, queues) = counts.now(with: report)
+        let readings = counts.now(with: report)
         let process = ProcessFigures.now
         var figures = NodeFigures(name: report.name)
         let readiness = access.node.readiness
@@ -46,10 +47,10 @@ struct SelfExamination: Sendable {
         figures.uptime = report.uptime
         figures.healthScore = report.healthScore
         figures.hasSilentMembers = troubles.contains { now - $0.since < Self.silenceMemory }
-        figures.queues = queues
-        figures.growth = recent.growth(to: counters, at: MonotonicClock.now)
-        if let expiry = queues["http-certificate-expiry"],
-            let renewal = queues["http-certificate-renewal"], renewal <= now / 1_000
+        figures.queues.values = readings.gauges
+        figures.growth = recent.growth(to: readings.counters, at: MonotonicClock.now)
+        if let expiry = readings.gauges[CountName.certificateExpiry.text],
+            let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
         {
             figures.certificateTime = .seconds(Int64(clamping: expiry) - now / 1_000)
         }
@@ -83,7 +84,7 @@ struct SelfExamination: Sendable {
 
     /// Waits for what a callback brings; `nil` if nothing comes in time.
     ///
-    /// A hanging disk or thread is a finding, and must not keep the others from being told.
+    /// A hanging disk or thread is a finding, and must not hold back the other findings.
     private static func answer<Value: Sendable>(
         _ ask: (@escaping @Sendable (Value) -> Void) -> Void
     ) async -> Value? {

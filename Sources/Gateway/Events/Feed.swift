@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
 import HTTPServer
 import JSONText
@@ -18,7 +19,7 @@ import Synchronization
 /// journal, clients see a message once it is stored there, and the inbox in memory holds the newest
 /// part of the journal's.
 package final class Feed: Sendable {
-    private struct State: Sendable {
+    struct State: Sendable {
         var inbox: Inbox
         var log: EventLog
         var repeats = DuplicateFilter()
@@ -319,32 +320,10 @@ package final class Feed: Sendable {
     /// The number of messages that have reached the inbox since the start.
     var messagesReceived: UInt64 { state.withLock { $0.inbox.next - $0.inbox.first } }
 
-    var statistics: NamedCounts.Counts {
-        var (counters, queues) = state.withLock { state in
-            (
-                [
-                    "inbox-messages-received": state.inbox.next - state.inbox.first,
-                    "inbox-messages-forgotten": state.inbox.dropped,
-                    "broadcast-repeats-dropped": state.repeated,
-                    "events-forgotten": state.log.dropped,
-                ],
-                [
-                    "inbox-messages": UInt64(state.inbox.count),
-                    "inbox-bytes": UInt64(state.inbox.bytes),
-                    "event-log-events": UInt64(state.log.count),
-                    "event-log-bytes": UInt64(state.log.bytes),
-                ]
-            )
-        }
-        guard let journal, let inboxStore else { return (counters, queues) }
-        let (kept, stored) = (inboxStore.statistics, journal.statistics)
-        counters.merge(kept.counters) { $1 }
-        queues.merge(kept.queues) { $1 }
-        counters["inbox-messages-forgotten"] =
-            stored.messages.forgotten + stored.pings.forgotten
-        queues["inbox-messages"] = UInt64(stored.inboxMessages)
-        queues["inbox-bytes"] = UInt64(stored.inboxBytes)
-        return (counters, queues)
+    var readings: Readings {
+        let stored = journal?.statistics
+        return state.withLock { Readings(Self.metrics, of: ($0, stored)) }
+            + (inboxStore?.readings ?? InboxStore.noReadings)
     }
 }
 

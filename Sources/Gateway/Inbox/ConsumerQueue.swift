@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import DequeModule
 import Determinism
 import Journal
@@ -63,19 +64,23 @@ final class ConsumerQueue: Sendable {
 
     init(_ journal: JournalStore) { self.journal = journal }
 
-    /// The counters and the number of waiting requests, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        state.withLock { state in
-            (
-                [
-                    "inbox-messages-leased": state.leased,
-                    "inbox-messages-acknowledged": state.acknowledged,
-                    "inbox-messages-dead": state.dead,
-                ],
-                ["consumers-waiting": UInt64(state.waiting)]
-            )
-        }
-    }
+    private static let metrics: [Metric<State>] = [
+        .counter(
+            "consumer_messages",
+            "Messages of named consumers, by result.",
+            by: "outcome",
+            series: [
+                .init("leased", named: "inbox-messages-leased") { $0.leased },
+                .init("acknowledged", named: "inbox-messages-acknowledged") { $0.acknowledged },
+                .init("dead", named: "inbox-messages-dead") { $0.dead },
+            ]
+        ),
+        .gauge("consumers_waiting", "Consumers' requests waiting for a message.") { $0.waiting },
+    ]
+
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+    /// For a node without a journal.
+    static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Leases messages, or waits for some; `nil` if too many requests wait already, or if the task
     /// is cancelled.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import DequeModule
 import Journal
 import Logging
@@ -94,15 +95,27 @@ final class InboxStore: Sendable {
     /// Why messages cannot be stored at the moment; `nil` if they can.
     var trouble: JournalError? { state.withLock { $0.trouble } }
 
-    /// The counters and the number of waiting messages, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        state.withLock { state in
-            (
-                ["inbox-messages-lost": state.lost, "inbox-messages-repeated": state.repeated],
-                ["inbox-messages-unstored": UInt64(state.waiting.count)]
-            )
-        }
-    }
+    private static let metrics: [Metric<State>] = [
+        .counter(
+            "inbox_lost_messages",
+            "Received messages that could not be stored.",
+            named: .inboxMessagesLost
+        ) { $0.lost },
+        .counter(
+            "inbox_repeated_messages",
+            "Received messages that were in the inbox already.",
+            named: "inbox-messages-repeated"
+        ) { $0.repeated },
+        .gauge(
+            "inbox_unstored_messages",
+            "Messages waiting to be stored.",
+            named: "inbox-messages-unstored"
+        ) { $0.waiting.count },
+    ]
+
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+    /// For a node without a journal.
+    static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Stores a message; with an acknowledgement if it came by lane.
     func store(_ message: InboxMessage, _ acknowledgement: ManualAcknowledgement?) {
@@ -310,4 +323,8 @@ extension InboxMessage {
             payload: message.payload
         )
     }
+}
+
+extension CountName {
+    static let inboxMessagesLost: Self = "inbox-messages-lost"
 }

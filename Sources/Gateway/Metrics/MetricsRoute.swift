@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import HTTP1
 import HTTPServer
 import Memberlist
@@ -42,9 +43,7 @@ struct MetricsRoute: Sendable {
         writeNode(found.report, to: &writer)
         writeMembers(to: &writer)
         registry.write(to: &writer)
-        let (counters, queues) = counts.now(with: found.report)
-        let all = counters.merging(queues) { $1 }
-        for rule in CountRule.all { rule.write(all, to: &writer) }
+        writer.write(counts.now(with: found.report))
         writeRequests(found.measurements, to: &writer)
         ProcessFigures.now.write(to: &writer)
         let help = "Series left out because there were too many."
@@ -201,27 +200,6 @@ private final class Scrape: Sendable {
     }
 }
 
-/// Everything that a gateway and its node count, by the names in `GET /self`.
-struct NamedCounts: Sendable {
-    typealias Counts = (counters: [String: UInt64], queues: [String: UInt64])
-
-    /// One for each part of the gateway.
-    let sources: [@Sendable () -> Counts]
-
-    /// The present counts; without a report those of the node are missing.
-    func now(with report: NodeReport?) -> Counts {
-        var all: Counts = ([:], [:])
-        for source in sources {
-            let counts = source()
-            all.counters.merge(counts.counters) { $1 }
-            all.queues.merge(counts.queues) { $1 }
-        }
-        for count in report?.counters ?? [] { all.counters[count.name] = count.value }
-        for count in report?.queues ?? [] { all.queues[count.name] = count.value }
-        return all
-    }
-}
-
 /// Leads the routes to the HTTP server, which starts after they are made.
 final class ServerReference: Sendable {
     private struct State: Sendable {
@@ -245,35 +223,9 @@ final class ServerReference: Sendable {
         state.withLock { $0.server }?.measure(completion: completion)
     }
 
-    var counts: NamedCounts.Counts {
-        let now = state.withLock { $0.server }?.statistics ?? ServerStatistics()
-        var counters = [
-            "http-connections-accepted": now.connectionsAccepted,
-            "http-connections-refused": now.connectionsRefused,
-            "http-connections-refused-for-address": now.connectionsRefusedForAddress,
-            "http-accept-failures": now.acceptFailures,
-            "http-tls-failures": now.handshakeFailures,
-            "http-requests": now.requests,
-            "http-timeouts": now.timeouts,
-            "http-write-stalls": now.writeStalls,
-            "http-idle-timeouts": now.idleTimeouts,
-            "http-bodies-cut-off": now.bodiesCutOff,
-            "http-pipelines-held": now.pipelinesHeld,
-        ]
-        for (index, count) in now.responsesByClass.enumerated() {
-            counters["http-responses-\(index + 1)xx"] = count
-        }
-        for (reason, count) in now.faults { counters["http-faults-\(reason)"] = count }
-        var queues = [
-            "http-connections": now.connectionsOpen, "http-parked": now.parked,
-            "http-streams": now.streams,
-        ]
-        if let identity {
-            queues["http-certificate-expiry"] = Int(identity.expiry)
-            queues["http-certificate-renewal"] = Int(identity.renewal)
-        }
-        return (
-            counters.mapValues { UInt64(max(0, $0)) }, queues.mapValues { UInt64(max(0, $0)) }
-        )
+    var readings: Readings {
+        let statistics = state.withLock { $0.server }?.statistics ?? ServerStatistics()
+        return Readings(ServerStatistics.metrics, of: statistics)
+            + Readings(ServerIdentity.metrics, of: identity)
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
+import Memberlist
 package import PrometheusText
 
 /// Names and help texts for the metrics that a node reports through swift-metrics.
@@ -9,9 +11,14 @@ extension MetricsRegistry {
     /// Give it to `NodeSettings.metricsFactory`, and then to the gateway of that node.
     package static func forNode() -> MetricsRegistry {
         var catalogue: [String: MetricDescription] = [:]
-        for (label, name, help) in counters {
-            catalogue["memberlist.\(label)"] = .counter("memberlist_\(name)", help)
+        for family in Readings(nil).declarations.compactMap(\.family) {
+            guard let label = family.swiftMetricsLabel else { continue }
+            catalogue["memberlist.\(label)"] = .counter("memberlist_\(family.name)", family.help)
         }
+        catalogue["memberlist.dropped"] = .counter(
+            "memberlist_dropped",
+            "Packets and messages that were dropped or could not be sent, by reason."
+        )
         for (label, name, help) in gauges {
             catalogue["memberlist.\(label)"] = .gauge("memberlist_\(name)", help)
         }
@@ -22,30 +29,7 @@ extension MetricsRegistry {
         return MetricsRegistry(catalogue)
     }
 
-    // The labels are memberlist's; `probe.roundTrip`, `quarantine` and `dropped` are our own.
-
-    private static let counters = [
-        ("udp.received", "udp_received_bytes", "Bytes received in UDP packets."),
-        ("udp.sent", "udp_sent_bytes", "Bytes sent in UDP packets."),
-        ("tcp.accept", "tcp_accept", "TCP connections that peers opened."),
-        ("tcp.connect", "tcp_connect", "Push/pulls that this node started."),
-        ("tcp.sent", "tcp_sent_bytes", "Bytes sent over TCP."),
-        ("msg.alive", "msg_alive", "Alive messages that changed the member table."),
-        ("msg.suspect", "msg_suspect", "Suspect messages that changed the member table."),
-        ("msg.dead", "msg_dead", "Dead messages that changed the member table."),
-        (
-            "degraded.probe", "degraded_probe",
-            "Probes begun while this node's health score was above 0."
-        ),
-        (
-            "degraded.timeout", "degraded_timeout",
-            "Suspicion timeouts with fewer confirmations than expected."
-        ),
-        (
-            "dropped", "dropped",
-            "Packets and messages that were dropped or could not be sent, by reason."
-        ),
-    ]
+    // The labels are memberlist's; `probe.roundTrip` and `quarantine` are our own.
 
     private static let gauges = [
         (

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
 import HTTP1
 import HTTPServer
@@ -45,7 +46,7 @@ struct SelfRoute: Sendable {
 
     private func body(_ report: NodeReport, _ permissions: [Permission]?) -> SelfBody {
         let readiness = access.node.readiness
-        let (counters, queues) = counts.now(with: report)
+        let readings = counts.now(with: report)
         return SelfBody(
             name: report.name,
             version: version,
@@ -62,8 +63,8 @@ struct SelfRoute: Sendable {
             joined: readiness.hasJoined,
             leaving: report.isLeaving,
             permissions: permissions?.map(\.rawValue),
-            counters: counters,
-            queues: queues
+            counters: readings.counters,
+            queues: readings.gauges
         )
     }
 }

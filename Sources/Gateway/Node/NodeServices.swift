@@ -58,12 +58,13 @@ final class NodeServices: Sendable {
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
         idempotency = Idempotency(journal)
         counts = NamedCounts(sources: [
-            { server.counts }, { feed.statistics },
-            { [consumers] in consumers?.statistics ?? ([:], [:]) },
-            { [outbox] in outbox?.statistics ?? ([:], [:]) }, { [receipts] in receipts.statistics },
-            { [idempotency] in idempotency.statistics }, { parts.calls.statistics },
-            { [proxyCounts] in (proxyCounts.named, [:]) },
-            { [eventsAndQueries] in eventsAndQueries.statistics },
+            { server.readings }, { feed.readings },
+            { [consumers] in consumers?.readings ?? ConsumerQueue.noReadings },
+            { [outbox] in outbox?.readings ?? Outbox.noReadings },
+            { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
+            { parts.calls.readings(CallBroker.callMetrics) },
+            { [proxyCounts] in proxyCounts.readings },
+            { [eventsAndQueries] in eventsAndQueries.readings },
         ])
         forgetting = ForgetRoute(access: access, history: parts.history)
         own = SelfRoute(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Determinism
 import Journal
 import Logging
@@ -52,25 +53,33 @@ final class Outbox: Sendable {
         self.logger = logger
     }
 
-    /// The counters and sizes of the outbox and its journal, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        let stored = journal.statistics
-        return state.withLock { state in
-            (
-                [
-                    "outbox-delivered": state.delivered, "outbox-sent": state.sent,
-                    "outbox-expired": state.expired, "outbox-retries": state.retries,
-                    "journal-commits": stored.commits, "journal-failures": stored.failures,
-                ],
-                [
-                    "outbox-messages": UInt64(stored.outboxMessages),
-                    "outbox-bytes": UInt64(stored.outboxBytes),
-                    "journal-commands-waiting": UInt64(stored.queued),
-                    "journal-log-bytes": UInt64(stored.logBytes),
-                    "journal-outdated": state.isOutdated ? 1 : 0,
-                ]
-            )
-        }
+    private static let metrics: [Metric<State>] = [
+        .counter(
+            "outbox_messages",
+            "Copies of durable messages, by result.",
+            by: "outcome",
+            series: [
+                .init("delivered", named: "outbox-delivered") { $0.delivered },
+                .init("sent", named: "outbox-sent") { $0.sent },
+                .init("expired", named: "outbox-expired") { $0.expired },
+            ]
+        ),
+        .counter("outbox_retries", "Failed attempts to deliver a durable message.") { $0.retries },
+        .gauge(
+            "journal_outdated",
+            "1 if members know messages of this node that its journal lacks."
+        ) { $0.isOutdated ? 1 : 0 },
+    ]
+
+    /// The numbers of the outbox and its journal.
+    var readings: Readings {
+        state.withLock { Readings(Self.metrics, of: $0) }
+            + Readings(JournalStatistics.metrics, of: journal.statistics)
+    }
+
+    /// For a node without a journal.
+    static var noReadings: Readings {
+        Readings(metrics, of: nil) + Readings(JournalStatistics.metrics, of: nil)
     }
 
     /// Starts with the messages that an earlier process has left.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayAPI
 import HTTP1
 package import HTTPClient
@@ -179,12 +180,25 @@ final class ProxyCounts: Sendable {
     /// Requests of members that got no complete response of the application.
     let broken = Number()
 
-    /// The counters by their names in the API.
-    var named: [String: UInt64] {
-        [
-            "proxy-requests": requests.value, "proxy-requests-failed": failed.value,
-            "proxy-served": served.value, "proxy-served-refused": refused.value,
-            "proxy-served-failed": broken.value,
-        ]
-    }
+    private static let metrics: [Metric<ProxyCounts>] = [
+        .counter("proxy_requests", "Clients' requests to /proxy.") { $0.requests.value },
+        .counter(
+            "proxy_requests_failed",
+            "Clients' requests to /proxy without a complete response of the application."
+        ) { $0.failed.value },
+        .counter("proxy_served", "Requests of other members to the application beside this node.") {
+            $0.served.value
+        },
+        .counter(
+            "proxy_served_failed",
+            "Requests of other members without a complete response, by reason.",
+            by: "reason",
+            series: [
+                .init("not-allowed", named: "proxy-served-refused") { $0.refused.value },
+                .init("failed", named: "proxy-served-failed") { $0.broken.value },
+            ]
+        ),
+    ]
+
+    var readings: Readings { Readings(Self.metrics, of: self) }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import HTTPServer
 import Journal
 
@@ -17,7 +18,7 @@ struct EventsAndQueries: Sendable {
     private let gossip: SerfEventSender
     private let asker: QueryAsker
     /// The queries that wait for an application.
-    private let queries = CallBroker(countedAs: "queries")
+    private let queries = CallBroker()
 
     init(_ access: NodeAccess, _ feed: Feed) {
         self.access = access
@@ -28,8 +29,7 @@ struct EventsAndQueries: Sendable {
         asker = QueryAsker(access)
     }
 
-    /// See `CallBroker.statistics`.
-    var statistics: NamedCounts.Counts { queries.statistics }
+    var readings: Readings { queries.readings(CallBroker.queryMetrics) }
 
     func add(to routes: inout Router, keys: Idempotency) {
         UserEventRoute(access: access, feed: feed, outbox: outbox, gossip: gossip, keys: keys)

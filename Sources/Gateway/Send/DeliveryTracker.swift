@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import DequeModule
 import Determinism
 import GatewayAPI
@@ -80,18 +81,15 @@ final class DeliveryTracker: Sendable {
         feed.append(.receipt, ReceiptBody(at: now, id: id, result: copy.body))
     }
 
-    /// The counters and the size of the cache, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        state.withLock { state in
-            (
-                ["sends-forgotten": state.messages.forgotten],
-                [
-                    "sends-remembered": UInt64(state.messages.count),
-                    "sends-remembered-bytes": UInt64(max(0, state.messages.bytes)),
-                ]
-            )
-        }
-    }
+    private static let metrics: [Metric<SentMessageCache>] = [
+        .counter("sends_forgotten", "Messages whose results were removed to make room.") {
+            $0.forgotten
+        },
+        .gauge("sends_remembered", "Messages whose results are remembered.") { $0.count },
+        .gauge("sends_remembered_bytes", "Approximate bytes of those results.") { $0.bytes },
+    ]
+
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.messages) } }
 }
 
 /// The newest messages that the node has sent, by their id.

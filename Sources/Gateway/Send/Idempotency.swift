@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Determinism
 import HTTP1
 import HTTPServer
@@ -89,18 +90,23 @@ final class Idempotency: Sendable {
         return response
     }
 
-    /// The counters and the number of keys, by their names in the API.
-    var statistics: (counters: [String: UInt64], queues: [String: UInt64]) {
-        let counts = counts.withLock { $0 }
-        return (
-            [
-                "idempotency-keys-claimed": counts.claimed,
-                "idempotency-keys-replayed": counts.replayed,
-                "idempotency-keys-refused": counts.refused,
-            ],
-            ["idempotency-keys": UInt64(max(0, store.count))]
-        )
-    }
+    private static let metrics: [Metric<(counts: Counts, keys: Int)>] = [
+        .counter(
+            "idempotency_keys",
+            "Requests with an Idempotency-Key, by result.",
+            by: "outcome",
+            series: [
+                .init("claimed", named: "idempotency-keys-claimed") { $0.counts.claimed },
+                .init("replayed", named: "idempotency-keys-replayed") { $0.counts.replayed },
+                .init("refused", named: "idempotency-keys-refused") { $0.counts.refused },
+            ]
+        ),
+        .gauge("idempotency_held_keys", "Idempotency keys remembered.", named: "idempotency-keys") {
+            $0.keys
+        },
+    ]
+
+    var readings: Readings { Readings(Self.metrics, of: (counts.withLock { $0 }, store.count)) }
 }
 
 extension StoredResponse {

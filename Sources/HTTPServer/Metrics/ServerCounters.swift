@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Counting
 import HTTP1
 import Synchronization
 
@@ -89,4 +90,75 @@ package struct ServerStatistics: Equatable, Sendable {
     package var streams = 0
 
     package init() {}
+}
+
+extension ServerStatistics {
+    package static let metrics: [Metric<Self>] = connections + requests + responses
+
+    private static let connections: [Metric<Self>] = [
+        .gauge("http_connections", "HTTP connections open now.") { $0.connectionsOpen },
+        .counter("http_connections_accepted", "HTTP connections accepted.") {
+            $0.connectionsAccepted
+        },
+        .counter(
+            "http_connections_refused",
+            "HTTP connections refused with 503 or closed, by reason.",
+            by: "reason",
+            series: [
+                .init("too-many", named: .connectionsRefused) { $0.connectionsRefused },
+                .init("too-many-from-address", named: .connectionsRefusedForAddress) {
+                    $0.connectionsRefusedForAddress
+                },
+            ]
+        ),
+        .counter(
+            "http_connections_cut",
+            "HTTP connections closed without a response, by reason.",
+            by: "reason",
+            series: [
+                .init("idle", named: "http-idle-timeouts") { $0.idleTimeouts },
+                .init("write-stall", named: "http-write-stalls") { $0.writeStalls },
+                .init("unread-body", named: "http-bodies-cut-off") { $0.bodiesCutOff },
+            ]
+        ),
+        .counter(
+            "http_accept_failures",
+            "Times accepting a connection failed.",
+            named: .acceptFailures
+        ) { $0.acceptFailures },
+        .counter("http_tls_failures", "TLS handshakes that failed or took too long.") {
+            $0.handshakeFailures
+        },
+    ]
+
+    private static let requests: [Metric<Self>] = [
+        .counter(
+            "http_pipelines_held",
+            "Times a client had to read its responses before its next request was handled."
+        ) { $0.pipelinesHeld },
+        .counter(
+            "http_malformed_requests",
+            "Malformed requests, by reason.",
+            by: "reason",
+            prefix: "http-faults-"
+        ) { $0.faults },
+        .gauge("http_parked_requests", "Long polls waiting for news.", named: "http-parked") {
+            $0.parked
+        },
+        .gauge("http_streams", "Event streams open now.") { $0.streams },
+        // One of the reasons of malformed requests.
+        .counter(named: "http-timeouts") { $0.timeouts },
+        // Prometheus gets requests and responses from `RequestCounter`, by route and status.
+        .counter(named: "http-requests") { $0.requests },
+    ]
+
+    private static let responses: [Metric<Self>] = (1...5).map { digit in
+        .counter(named: "http-responses-\(digit)xx") { $0.responsesByClass[digit - 1] }
+    }
+}
+
+extension CountName {
+    package static let connectionsRefused: Self = "http-connections-refused"
+    package static let connectionsRefusedForAddress: Self = "http-connections-refused-for-address"
+    package static let acceptFailures: Self = "http-accept-failures"
 }

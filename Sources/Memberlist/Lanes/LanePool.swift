@@ -54,11 +54,6 @@ final class LanePool {
 
     var copiesUnderWay: Int { peers.values.reduce(0) { $0 + $1.messages.count } }
 
-    var allCounts: [NamedCount] {
-        let repeated = peers.values.reduce(counts.repeatedFrames) { $0 + $1.lane.repeatedFrames }
-        return counts.all(repeatedFrames: repeated)
-    }
-
     // MARK: Turns
 
     func flushLater(_ peer: PeerLane) {
@@ -226,7 +221,7 @@ final class LanePool {
     // MARK: Received messages
 
     func deliver(_ payload: [UInt8], _ position: LanePosition, from peer: PeerLane) {
-        counts.messagesReceived += 1
+        node.counters[.laneMessagesReceived] += 1
         let name = peer.name.text
         guard acknowledgesManually else {
             node.dispatcher.deliver(payload, from: nil, by: .lane, sender: name)

@@ -1,51 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Messaging
+import Counting
 import Wire
-
-/// A counter with its stable name in kebab-case.
-typealias NamedCount = (name: String, value: UInt64)
 
 /// The counters of a node since its start, for the node's thread only.
 struct NodeCounters {
-    /// Counters that change with every packet or message: an array holds them, not a dictionary.
+    /// The plain counters; each has a row in `metrics`.
     enum Name: Int, CaseIterable {
         case packetBytesReceived, packetBytesSent, packetsReceived, packetsSent
         case pushPullsDialled, pushPullsAnswered
         case streamBytesReceived, streamBytesSent, streamsAccepted, streamsDialled
         case streamsFailed, streamsRefused, streamTimedOut, streamReset
-        case userPacketsReceived, userStreamsReceived
+        case userPacketsReceived, userStreamsReceived, laneMessagesReceived
         case messagesSent, messagesFailed, messageBytesSent
-        case quarantines, rejoins, mergesRefused, nameConflicts, eventsLost
-
-        var text: String {
-            switch self {
-            case .packetBytesReceived: "packet-bytes-received"
-            case .packetBytesSent: "packet-bytes-sent"
-            case .packetsReceived: "packets-received"
-            case .packetsSent: "packets-sent"
-            case .pushPullsDialled: "push-pulls-dialled"
-            case .pushPullsAnswered: "push-pulls-answered"
-            case .streamBytesReceived: "stream-bytes-received"
-            case .streamBytesSent: "stream-bytes-sent"
-            case .streamsAccepted: "streams-accepted"
-            case .streamsDialled: "streams-dialled"
-            case .streamsFailed: "streams-failed"
-            case .streamsRefused: "streams-refused"
-            case .streamTimedOut: "streams-timed-out"
-            case .streamReset: "streams-reset"
-            case .userPacketsReceived: "user-packets-received"
-            case .userStreamsReceived: "user-streams-received"
-            case .messagesSent: "messages-sent"
-            case .messagesFailed: "messages-failed"
-            case .messageBytesSent: "message-bytes-sent"
-            case .quarantines: "quarantines"
-            case .rejoins: "rejoins"
-            case .mergesRefused: "merges-refused"
-            case .nameConflicts: "name-conflicts"
-            case .eventsLost: "events-lost"
-            }
-        }
+        case quarantines, rejoins, nameConflicts, eventsLost
     }
 
     private var values = [UInt64](repeating: 0, count: Name.allCases.count)
@@ -63,10 +31,123 @@ struct NodeCounters {
 
     /// Counts a drop for `reason`, a name in kebab-case.
     mutating func drop(_ reason: String) { drops[reason, default: 0] += 1 }
+}
 
-    var all: [NamedCount] {
-        Name.allCases.map { ($0.text, self[$0]) } + messages.all + outcomes.all
-    }
+extension NodeCounters {
+    static let metrics: [Metric<Self>] = packets + streams + members + messages
+
+    private static let packets: [Metric<Self>] = [
+        .counter(
+            "gossip_packets",
+            "Packets, by direction.",
+            by: "direction",
+            series: [
+                .init("received", named: "packets-received") { $0[.packetsReceived] },
+                .init("sent", named: "packets-sent") { $0[.packetsSent] },
+            ]
+        ),
+        .counter(
+            "udp_received_bytes",
+            "Bytes received in UDP packets.",
+            named: "packet-bytes-received",
+            swiftMetrics: "udp.received"
+        ) { $0[.packetBytesReceived] },
+        .counter(
+            "udp_sent_bytes",
+            "Bytes sent in UDP packets.",
+            named: "packet-bytes-sent",
+            swiftMetrics: "udp.sent"
+        ) { $0[.packetBytesSent] },
+        MessageCounts.metric.of { $0.messages },
+        .counter("quarantines", "Times an address was ignored for sending malformed data.") {
+            $0[.quarantines]
+        },
+    ]
+
+    private static let streams: [Metric<Self>] = [
+        .counter(
+            "gossip_stream_received_bytes",
+            "Bytes received over TCP.",
+            named: "stream-bytes-received"
+        ) { $0[.streamBytesReceived] },
+        .counter(
+            "tcp_sent_bytes",
+            "Bytes sent over TCP.",
+            named: "stream-bytes-sent",
+            swiftMetrics: "tcp.sent"
+        ) { $0[.streamBytesSent] },
+        .counter(
+            "tcp_accept",
+            "TCP connections that peers opened.",
+            named: "streams-accepted",
+            swiftMetrics: "tcp.accept"
+        ) { $0[.streamsAccepted] },
+        .counter(
+            "gossip_streams_dialled",
+            "TCP connections that this node opened.",
+            named: "streams-dialled"
+        ) { $0[.streamsDialled] },
+        .counter(
+            "gossip_streams_failed",
+            "Push/pulls and TCP pings of this node that failed.",
+            named: "streams-failed"
+        ) { $0[.streamsFailed] },
+        .counter(
+            "gossip_streams_cut",
+            "Peers' TCP connections that ended early, by reason.",
+            by: "reason",
+            series: [
+                .init("too-many", named: "streams-refused") { $0[.streamsRefused] },
+                .init("timed-out", named: "streams-timed-out") { $0[.streamTimedOut] },
+                .init("reset", named: "streams-reset") { $0[.streamReset] },
+            ]
+        ),
+        .counter(
+            "tcp_connect",
+            "Push/pulls that this node started.",
+            named: "push-pulls-dialled",
+            swiftMetrics: "tcp.connect"
+        ) { $0[.pushPullsDialled] },
+        .counter("push_pulls_answered", "Push/pulls that peers started and this node answered.") {
+            $0[.pushPullsAnswered]
+        },
+    ]
+
+    private static let members: [Metric<Self>] = [
+        .counter("rejoins", "Attempts to join the addresses of the join list again.") {
+            $0[.rejoins]
+        },
+        .counter("name_conflicts", "Reports of two nodes with the same name.") {
+            $0[.nameConflicts]
+        },
+        .counter(
+            "subscription_lost_events",
+            "Events lost by slow readers within the process.",
+            named: "events-lost"
+        ) { $0[.eventsLost] },
+    ]
+
+    private static let messages: [Metric<Self>] = [
+        DeliveryCounts.metric.of { $0.outcomes },
+        // Sums over the outcomes of copies.
+        .counter(named: "messages-sent") { $0[.messagesSent] },
+        .counter(named: "messages-failed") { $0[.messagesFailed] },
+        .counter(
+            "message_sent_bytes",
+            "Bytes of the copies that were sent.",
+            named: "message-bytes-sent"
+        ) { $0[.messageBytesSent] },
+        .counter(
+            "messages_received",
+            "Messages of applications received, by carrier.",
+            by: "carrier",
+            series: [
+                .init("packet", named: "user-packets-received") { $0[.userPacketsReceived] },
+                .init("stream", named: "user-streams-received") { $0[.userStreamsReceived] },
+                .init("lane", named: "lane-messages-received") { $0[.laneMessagesReceived] },
+            ]
+        ),
+    ]
 }
 
 /// The memberlist messages received and sent, by carrier and type.
@@ -95,15 +176,26 @@ struct MessageCounts {
         values[Self.index(direction, carrier, type)] &+= 1
     }
 
-    /// All counters, zeros included, with names like `received-packet-ping`.
-    var all: [NamedCount] { Self.names.map { ($0.name, values[$0.index]) } }
+    static let metric: Metric<Self> = .counter(
+        "gossip_messages",
+        "Messages by type, direction and carrier.",
+        by: "direction",
+        "carrier",
+        "type",
+        series: Carrier.allCases.flatMap { series(.received, $0) + series(.sent, $0) }
+    )
 
-    private static let names: [(name: String, index: Int)] = Direction.allCases.flatMap {
-        direction in
-        Carrier.allCases.flatMap { carrier in
-            types(of: carrier).map { type, text in
-                ("\(direction)-\(carrier)-\(text)", index(direction, carrier, type))
-            }
+    /// One series for each type, with a name like `received-packet-ping`.
+    private static func series(_ direction: Direction, _ carrier: Carrier) -> [Metric<Self>.Series]
+    {
+        types(of: carrier).map { type, text in
+            let index = index(direction, carrier, type)
+            return .init(
+                "\(direction)",
+                "\(carrier)",
+                text,
+                named: "\(direction)-\(carrier)-\(text)"
+            ) { $0.values[index] }
         }
     }
 
@@ -131,117 +223,5 @@ struct MessageCounts {
                 (.error, "error"),
             ]
         }
-    }
-}
-
-/// The copies of the application's messages that were sent or have failed, by path.
-struct DeliveryCounts {
-    private var sent: [UInt64] = [0, 0, 0, 0]
-    /// The failed copies by path and reason; copies by packet, and to the node itself, cannot fail.
-    private var failed: [MessagePath: [String: UInt64]]
-
-    init() {
-        let zeros = Dictionary(uniqueKeysWithValues: DeliveryFailure.codes.map { ($0, UInt64(0)) })
-        failed = [.stream: zeros, .lane: zeros]
-    }
-
-    mutating func add(_ delivery: Delivery) {
-        if let failure = delivery.failure {
-            failed[delivery.path]?[failure.code, default: 0] += 1
-        } else {
-            sent[Self.index(delivery.path)] += 1
-        }
-    }
-
-    /// All counters, zeros included, with names like `copies-stream-sent`.
-    var all: [NamedCount] {
-        [MessagePath.stream, .lane, .packet, .local].flatMap { path in
-            var counts: [NamedCount] = [("copies-\(path)-sent", sent[Self.index(path)])]
-            for (code, count) in failed[path] ?? [:] {
-                counts.append(("copies-\(path)-\(code)", count))
-            }
-            return counts
-        }
-    }
-
-    private static func index(_ path: MessagePath) -> Int {
-        switch path {
-        case .stream: 0
-        case .lane: 1
-        case .packet: 2
-        case .local: 3
-        }
-    }
-}
-
-/// The counters of a node's lanes and their connections.
-struct LaneCounts {
-    var dialled: UInt64 = 0
-    /// Connections that peers have dialled and this node has accepted.
-    var answered: UInt64 = 0
-    /// Connections that lanes have used.
-    var opened: UInt64 = 0
-    var messagesSent: UInt64 = 0
-    var messagesAcknowledged: UInt64 = 0
-    var messagesReceived: UInt64 = 0
-    var bytesSent: UInt64 = 0
-    var bytesReceived: UInt64 = 0
-    /// Frames that lanes which are over have received more than once.
-    var repeatedFrames: UInt64 = 0
-    private var refused: [String: UInt64] = [:]
-    private var ended: [String: UInt64] = [:]
-
-    /// Counts a peer that this node has refused.
-    mutating func refuse(_ code: LaneCode) { refused[code.countedReason, default: 0] += 1 }
-
-    /// Counts the end of a connection.
-    mutating func end(_ end: LaneEnd) { ended[end.countedReason, default: 0] += 1 }
-
-    /// All counts; `repeatedFrames` has those of every lane, open ones included.
-    func all(repeatedFrames: UInt64) -> [NamedCount] {
-        let counts: [NamedCount] = [
-            ("lane-connections-dialled", dialled), ("lane-connections-answered", answered),
-            ("lane-connections-opened", opened), ("lane-messages-sent", messagesSent),
-            ("lane-messages-acknowledged", messagesAcknowledged),
-            ("lane-messages-received", messagesReceived), ("lane-bytes-sent", bytesSent),
-            ("lane-bytes-received", bytesReceived), ("lane-frames-repeated", repeatedFrames),
-        ]
-        return counts + refused.map { ("lane-refused-\($0.key)", $0.value) }
-            + ended.map { ("lane-ended-\($0.key)", $0.value) }
-    }
-}
-
-extension LaneCode {
-    /// One name for all unknown codes: a peer could make up any number of them.
-    fileprivate var countedReason: String { isKnown ? reason : "unknown" }
-}
-
-extension LaneEnd {
-    fileprivate var countedReason: String {
-        switch self {
-        case .closedByPeer(let code): "closed-by-peer-\(code.countedReason)"
-        case .refused(let code): "refused-\(code.countedReason)"
-        default: reason
-        }
-    }
-}
-
-/// The counters of a node's calls.
-struct CallCounts {
-    /// Calls by this node.
-    var made: UInt64 = 0
-    /// Calls of this node's methods.
-    var taken: UInt64 = 0
-    private var failed: [String: UInt64]
-
-    init() {
-        failed = Dictionary(uniqueKeysWithValues: CallFailure.codes.map { ($0, 0) })
-    }
-
-    mutating func fail(_ failure: CallFailure) { failed[failure.code, default: 0] += 1 }
-
-    var all: [NamedCount] {
-        [("calls-made", made), ("calls-taken", taken)]
-            + failed.map { ("calls-failed-\($0.key)", $0.value) }
     }
 }

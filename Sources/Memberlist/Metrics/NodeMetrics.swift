@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Determinism
 import Membership
 import Metrics
@@ -61,24 +62,16 @@ struct NodeMetrics {
         drops = DropMetrics(factory, labels)
     }
 
-    /// The names of the counters, and the sources of their values.
-    private static let counted: [(suffix: String, value: @Sendable (NodeLoop) -> UInt64)] = [
-        ("udp.received", { $0.counters[.packetBytesReceived] }),
-        ("udp.sent", { $0.counters[.packetBytesSent] }),
-        ("tcp.accept", { $0.counters[.streamsAccepted] }),
-        ("tcp.connect", { $0.counters[.pushPullsDialled] }),
-        ("tcp.sent", { $0.counters[.streamBytesSent] }),
-        ("msg.alive", { UInt64(clamping: $0.participant.statistics.aliveAccepted) }),
-        ("msg.suspect", { UInt64(clamping: $0.participant.statistics.suspectAccepted) }),
-        ("msg.dead", { UInt64(clamping: $0.participant.statistics.deadAccepted) }),
-        ("degraded.probe", { UInt64(clamping: $0.participant.statistics.degradedProbes) }),
-        ("degraded.timeout", { UInt64(clamping: $0.participant.statistics.degradedTimeouts) }),
-    ]
+    /// The counters that have a label of memberlist's; each is one number.
+    private static let counted: [(suffix: String, metric: Metric<NodeLoop>)] =
+        NodeLoop.allMetrics.compactMap { metric in
+            metric.declaration.family?.swiftMetricsLabel.map { ($0, metric) }
+        }
 
     /// Reports the growth of the counters since the last call, and the number of members.
     mutating func publish(_ node: NodeLoop) {
-        for (index, (_, value)) in Self.counted.enumerated() {
-            let present = value(node)
+        for (index, (_, metric)) in Self.counted.enumerated() {
+            let present = metric.read(node).first?.value ?? 0
             guard present > reported[index] else { continue }
             counters[index].increment(by: Int64(clamping: present - reported[index]))
             reported[index] = present

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Counting
 import Determinism
 import Membership
 import Reactor
@@ -45,6 +46,7 @@ public struct NodeReport: Sendable {
 extension NodeLoop {
     var report: NodeReport {
         let local = participant.local
+        let readings = Readings(Self.allMetrics, of: self)
         return NodeReport(
             name: local.name.text,
             advertisedAddress: zones.text(of: local.endpoint),
@@ -55,119 +57,115 @@ extension NodeLoop {
             protocolVersions: .protocol(local.versions),
             delegateVersions: .delegate(local.versions),
             isLeaving: participant.isLeaving,
-            counters: Self.sorted(allCounters),
-            queues: Self.sorted(queues.map { ($0, UInt64($1)) })
+            counters: Self.sorted(readings.counters),
+            queues: Self.sorted(readings.gauges)
         )
     }
 
-    private static func sorted(_ counts: [NamedCount]) -> [NodeReport.Count] {
-        counts.map { NodeReport.Count(name: $0.name, value: $0.value) }
-            .sorted { $0.name < $1.name }
-    }
-
-    private var allCounters: [NamedCount] {
-        let refused: [NamedCount] = participant.refusedMembers.counts.map { reason, count in
-            ("refused-member-\(reason)", UInt64(clamping: count))
-        }
-        let others: [NamedCount] = [
-            ("packets-overrun", packets.overruns),
-            ("serf-messages-repeated", serf.participant?.repetitions ?? 0),
-        ]
-        return [
-            counters.all, others, participant.statistics.counts, refused, lanes.allCounts,
-            calls.counts.all, drops.map { ("dropped-\($0.name)", $0.value) },
-        ].flatMap { $0 }
+    private static func sorted(_ counts: [String: UInt64]) -> [NodeReport.Count] {
+        counts.map { NodeReport.Count(name: $0.key, value: $0.value) }.sorted { $0.name < $1.name }
     }
 
     /// Packets, streams and messages that were dropped or failed, by reason.
-    var drops: [NamedCount] {
-        counters.drops.map { ($0.key, $0.value) } + participant.statistics.drops
-            + (serf.participant?.dropCounts ?? [])
+    var drops: [String: UInt64] {
+        counters.drops.merging(participant.statistics.drops, uniquingKeysWith: +)
+            .merging(serf.participant?.dropCounts ?? [:], uniquingKeysWith: +)
     }
 
-    private var queues: [(String, Int)] {
-        [
-            ("broadcasts", participant.queuedBroadcasts),
-            ("calls", calls.count),
-            ("inbound-stream-bytes", inbound.bytesHeld),
-            ("inbound-streams", inbound.count),
-            ("lane-copies-under-way", lanes.copiesUnderWay),
-            ("lanes", lanes.peers.count),
-            ("lanes-open", lanes.openLanes),
-            ("message-lanes", sender.streams.peers),
-            ("messages-under-way", sender.streams.openStreams),
-            ("messages-waiting", sender.streams.waitingCopies),
-            ("outbound-streams", outbound.count),
-            ("pings", requests.openPings),
-            ("push-pull-state-bytes", exchange.localStateBytes),
-            ("push-pulls", inbound.pushPulls),
-            ("quarantined-packet-sources", quarantine.packetSources),
-            ("quarantined-stream-sources", quarantine.streamSources),
-            ("suspicions", participant.runningSuspicions),
-            ("user-broadcasts", participant.queuedUserBroadcasts),
-        ]
+    /// The tables of the node's parts, and its own.
+    static let allMetrics: [Metric<NodeLoop>] = [
+        NodeCounters.metrics.map { $0.of { (node: NodeLoop) in node.counters } },
+        MembershipStatistics.metrics.map {
+            $0.of { (node: NodeLoop) in node.participant.statistics }
+        },
+        LanePool.metrics.map { $0.of { (node: NodeLoop) in node.lanes } },
+        CallCounts.metrics.map { $0.of { (node: NodeLoop) in node.calls.counts } },
+        ownMetrics,
+    ].flatMap { $0 }
+
+    private static let ownMetrics: [Metric<NodeLoop>] = [
+        .counter(
+            "gossip_packets_overrun",
+            "Packets that the system dropped because the node read too slowly.",
+            named: .packetsOverrun
+        ) { $0.packets.overruns },
+        .counter(
+            "members_refused",
+            "Members that were refused, by reason.",
+            by: "reason",
+            prefix: "refused-member-"
+        ) { $0.participant.refusedMembers.counts },
+        .counter("serf_messages_repeated", "Repeated messages of a Serf cluster.") {
+            $0.serf.participant?.repetitions ?? 0
+        },
+        .gauge("queue_depth", "Length of each queue.", by: "queue", series: queues),
+        .gauge("inbound_stream_bytes", "Bytes buffered for peers' TCP connections.") {
+            $0.inbound.bytesHeld
+        },
+        // `NodeMetrics` reports these to swift-metrics.
+        .counter(prefix: .dropped) { $0.drops },
+        .gauge(named: "push-pull-state-bytes") { $0.exchange.localStateBytes },
+        .gauge(named: "quarantined-packet-sources") {
+            $0.quarantine.packetSources
+        },
+        .gauge(named: "quarantined-stream-sources") {
+            $0.quarantine.streamSources
+        },
+    ]
+
+    private static let queues: [Metric<NodeLoop>.Series] = [
+        queue("broadcasts") { $0.participant.queuedBroadcasts },
+        queue("user-broadcasts") { $0.participant.queuedUserBroadcasts },
+        queue("calls") { $0.calls.count },
+        queue("inbound-streams") { $0.inbound.count },
+        queue("outbound-streams") { $0.outbound.count },
+        queue(.messagesWaiting) { $0.sender.streams.waitingCopies },
+        queue("messages-under-way") { $0.sender.streams.openStreams },
+        // A released name: it counts the peers of streams, not lanes.
+        queue("message-lanes") { $0.sender.streams.peers },
+        queue("lane-copies-under-way") { $0.lanes.copiesUnderWay },
+        queue("pings") { $0.requests.openPings },
+        queue("push-pulls") { $0.inbound.pushPulls },
+        queue("suspicions") { $0.participant.runningSuspicions },
+    ]
+
+    private static func queue(
+        _ name: CountName,
+        _ length: @escaping @Sendable (NodeLoop) -> Int
+    ) -> Metric<NodeLoop>.Series {
+        .init(name.text, named: name, length)
+    }
+}
+
+extension CountName {
+    /// The beginning of the names of drops; the reason follows.
+    package static let dropped: Self = "dropped-"
+    package static let packetsOverrun: Self = "packets-overrun"
+    package static let messagesWaiting: Self = "messages-waiting"
+}
+
+extension Readings {
+    /// The numbers of a node; without a report its metrics are only declared.
+    package init(_ report: NodeReport?) {
+        self.init(NodeLoop.allMetrics, of: nil)
+        for count in report?.counters ?? [] { counters[count.name] = count.value }
+        for count in report?.queues ?? [] { gauges[count.name] = count.value }
     }
 }
 
 extension SerfParticipant {
-    /// Reasons that are normal in gossip: what came is known already.
+    /// Reasons that are normal in gossip: the message is known already.
     private static let repetitions: Set<DropReason> = [.repeated, .answeredTwice]
 
-    /// Messages that came again.
+    /// Messages that arrived more than once.
     var repetitions: UInt64 {
         UInt64(clamping: Self.repetitions.reduce(0) { $0 + (drops[$1] ?? 0) })
     }
 
     /// Messages that were dropped, by reason.
-    var dropCounts: [NamedCount] {
-        drops.filter { !Self.repetitions.contains($0.key) }
+    var dropCounts: [String: UInt64] {
+        let counts = drops.filter { !Self.repetitions.contains($0.key) }
             .map { ("serf-\($0.key.rawValue)", UInt64(clamping: $0.value)) }
-    }
-}
-
-extension MembershipStatistics {
-    /// The counters of the member table, by their stable names.
-    var counts: [NamedCount] {
-        let values: [(String, Int)] = [
-            ("alive-accepted", aliveAccepted), ("suspect-accepted", suspectAccepted),
-            ("dead-accepted", deadAccepted), ("refutations", refutations),
-            ("suspicions", suspicions), ("suspicion-confirmations", confirmations),
-            ("suspicion-timeouts", suspicionTimeouts),
-            ("suspicion-timeouts-degraded", degradedTimeouts),
-            ("alive-conflicts", conflicts), ("outdated-alive-answered", outdatedAliveAnswered),
-            ("members-forgotten", reaped), ("reconnects", reconnects),
-            ("gossip-rounds", gossipRounds), ("probes", probes),
-            ("probes-degraded", degradedProbes), ("probes-failed", failedProbes),
-            ("probes-saved-by-stream", probesSavedByStream), ("relays-served", relaysServed),
-            ("acks-direct", directAcks),
-            ("acks-late", lateAcks), ("merges", merges), ("pauses", pauses),
-            ("user-broadcasts", userBroadcasts),
-            ("name-takeovers", takeovers),
-            ("name-takeovers-refused", takeoversRefused),
-        ]
-        return values.map { ($0, UInt64(clamping: $1)) }
-    }
-
-    /// What the member table has dropped, by reason.
-    var drops: [NamedCount] {
-        let values: [(String, Int)] = [
-            ("unusable-alive", droppedUnusableAlive),
-            ("incompatible-versions", droppedIncompatibleVersions),
-            ("address-not-allowed", droppedAddressNotAllowed),
-            ("table-full", droppedTableFull),
-            ("relays-full", droppedRelaysFull),
-            ("unbeatable-incarnation", droppedUnbeatable),
-            ("incarnation-jumps", droppedIncarnationJumps),
-            ("overlong-names", droppedOverlongNames),
-            ("misdirected-pings", droppedMisdirectedPings),
-            ("unusable-relays", droppedUnusableRelays),
-            ("unawaited-acks", droppedUnawaitedAcks),
-            ("unknown-states", droppedUnknownStates),
-            ("oversize-broadcasts", droppedOversizeBroadcasts),
-            ("broadcasts-queue-full", droppedBroadcastsQueueFull),
-            ("refused-members", droppedRefusedMembers),
-            ("oversize-ack-payloads", droppedOversizeAckPayloads),
-        ]
-        return values.map { ($0, UInt64(clamping: $1)) }
+        return Dictionary(uniqueKeysWithValues: counts)
     }
 }

@@ -70,15 +70,10 @@ final class StateExchange {
         defer { node.evidence.attributeAccusations(to: nil) }
         node.metrics.received(stateBytes: size)
         if !remote.userState.isEmpty { node.serf.witness(userState: remote.userState) }
-        do throws(MergeRefusal) {
-            if let stream {
-                node.run(try node.participant.receive(remote, answering: stream, at: node.loop.now))
-            } else {
-                node.run(try node.participant.receive(remote, at: node.loop.now))
-            }
-        } catch {
-            node.counters[.mergesRefused] += 1
-            throw error
+        if let stream {
+            node.run(try node.participant.receive(remote, answering: stream, at: node.loop.now))
+        } else {
+            node.run(try node.participant.receive(remote, at: node.loop.now))
         }
         guard !remote.userState.isEmpty else { return }
         node.serf.merge(userState: remote.userState)

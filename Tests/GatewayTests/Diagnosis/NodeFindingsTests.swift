@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Determinism
 import GatewayAPI
 import TestSupport
@@ -33,21 +34,21 @@ import Testing
                 figures.readiness?.joinFailures = ["10.0.0.1:7946: connection refused"]
             }
         ),
-        ("self-impaired", { $0.growth.counts["pauses"] = 2 }),
-        ("self-impaired", { $0.growth.counts["refutations"] = 4 }),
+        ("self-impaired", { $0.growth.counts.values["pauses"] = 2 }),
+        ("self-impaired", { $0.growth.counts.values["refutations"] = 4 }),
         ("self-impaired", { $0.healthScore = 3 }),
-        ("packets-lost", { $0.growth.counts["packets-overrun"] = 1 }),
-        ("incompatible-versions", { $0.growth.counts["dropped-incompatible-versions"] = 1 }),
-        ("foreign-packets", { $0.growth.counts["dropped-packet-no-key-fits"] = 10 }),
-        ("packets-dropped", { $0.growth.counts["dropped-packet-malformed"] = 700 }),
+        ("packets-lost", { $0.growth.counts.values["packets-overrun"] = 1 }),
+        ("incompatible-versions", { $0.growth.counts.values["dropped-incompatible-versions"] = 1 }),
+        ("foreign-packets", { $0.growth.counts.values["dropped-packet-no-key-fits"] = 10 }),
+        ("packets-dropped", { $0.growth.counts.values["dropped-packet-malformed"] = 700 }),
         ("descriptors-low", { ($0.openDescriptors, $0.maximumDescriptors) = (900, 1_024) }),
         ("certificate-expires", { $0.certificateTime = .seconds(13 * 86_400) }),
         ("certificate-expires", { $0.certificateTime = .zero }),
-        ("connections-refused", { $0.growth.counts["http-connections-refused"] = 1 }),
-        ("messages-waiting", { $0.queues["messages-waiting"] = 1_001 }),
+        ("connections-refused", { $0.growth.counts.values["http-connections-refused"] = 1 }),
+        ("messages-waiting", { $0.queues.values["messages-waiting"] = 1_001 }),
         (
             "messages-failing",
-            { $0.growth.counts = ["copies-lane-sent": 50, "copies-lane-timed-out": 10] }
+            { $0.growth.counts.values = ["copies-lane-sent": 50, "copies-lane-timed-out": 10] }
         ),
         ("journal-failing", { $0.stored = .init(trouble: "the disk is full") }),
         ("dead-letters", { $0.stored = .init(deadLetters: 1) }),
@@ -56,7 +57,7 @@ import Testing
             "outbox-filling",
             {
                 $0.stored = .init()
-                $0.queues["outbox-messages"] = 60_000
+                $0.queues.values["outbox-messages"] = 60_000
             }
         ),
     ]
@@ -69,8 +70,8 @@ import Testing
     @Test func `a busy node that is well has no finding`() {
         let codes = Self.codes { node in
             node.healthScore = 2
-            node.queues = ["messages-waiting": 900, "outbox-messages": 40_000]
-            node.growth.counts = [
+            node.queues.values = ["messages-waiting": 900, "outbox-messages": 40_000]
+            node.growth.counts.values = [
                 "pauses": 1, "refutations": 3, "dropped-packet-malformed": 500,
                 "dropped-packet-label-mismatch": 5, "copies-lane-sent": 1_000,
                 "copies-lane-timed-out": 20,
@@ -116,8 +117,8 @@ import Testing
             to: ["pauses": 28, "dropped-a": 7, "dropped-b": 3, "gossip-rounds": 500],
             at: start + .seconds(1_350)
         )
-        #expect(growth.counts == ["pauses": 22, "dropped-b": 3])
+        #expect(growth.counts.values == ["pauses": 22, "dropped-b": 3, "gossip-rounds": 401])
         #expect(growth.period == .seconds(630))
-        #expect(growth.sum(prefix: "dropped-") == 3)
+        #expect(growth.counts.all(.dropped).map(\.rest) == ["b"])
     }
 }

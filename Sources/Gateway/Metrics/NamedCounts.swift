@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Memberlist
+import PrometheusText
+import TLS
+
+/// Everything that a gateway and its node count.
+struct NamedCounts: Sendable {
+    /// One for each part of the gateway.
+    let sources: [@Sendable () -> Readings]
+
+    /// The present numbers; without a report those of the node are missing.
+    func now(with report: NodeReport?) -> Readings {
+        sources.reduce(Readings(report)) { $0 + $1() }
+    }
+}
+
+extension ExpositionWriter {
+    /// Writes the metrics that have a family, except those that swift-metrics has already.
+    mutating func write(_ readings: Readings) {
+        for metric in readings.declarations {
+            guard let family = metric.family, family.swiftMetricsLabel == nil else { continue }
+            switch metric.kind {
+            case .counter: begin(.counter("pingd_\(family.name)", family.help))
+            case .gauge: begin(.gauge("pingd_\(family.name)", family.help))
+            }
+            for (labels, value) in readings.samples(of: metric) {
+                sample(value, LabelText(Array(zip(family.labels, labels))))
+            }
+        }
+    }
+}
+
+/// The metrics of the API's certificate.
+extension ServerIdentity {
+    static let metrics: [Metric<ServerIdentity>] = [
+        .gauge(
+            "http_certificate_expiry_timestamp_seconds",
+            "When the TLS certificate of the API expires, in seconds since 1970.",
+            named: .certificateExpiry
+        ) { $0.expiry },
+        .gauge(
+            "http_certificate_renewal_timestamp_seconds",
+            "From when the renewal of that certificate is overdue, in seconds since 1970.",
+            named: .certificateRenewal
+        ) { $0.renewal },
+    ]
+}
+
+extension CountName {
+    static let certificateExpiry: Self = "http-certificate-expiry"
+    static let certificateRenewal: Self = "http-certificate-renewal"
+}

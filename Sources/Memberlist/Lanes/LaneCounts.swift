@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Messaging
+
+/// The counters of a node's lanes and their connections.
+struct LaneCounts {
+    var dialled: UInt64 = 0
+    /// Connections that peers have dialled and this node has accepted.
+    var answered: UInt64 = 0
+    /// Connections that lanes have used.
+    var opened: UInt64 = 0
+    var messagesSent: UInt64 = 0
+    var messagesAcknowledged: UInt64 = 0
+    var bytesSent: UInt64 = 0
+    var bytesReceived: UInt64 = 0
+    /// Frames that arrived more than once, on lanes that have ended.
+    var repeatedFrames: UInt64 = 0
+    fileprivate var refused: [String: UInt64] = [:]
+    fileprivate var ended: [String: UInt64] = [:]
+
+    /// Counts a peer that this node has refused.
+    mutating func refuse(_ code: LaneCode) { refused[code.countedReason, default: 0] += 1 }
+
+    /// Counts the end of a connection.
+    mutating func end(_ end: LaneEnd) { ended[end.countedReason, default: 0] += 1 }
+}
+
+extension LanePool {
+    static let metrics: [Metric<LanePool>] = [
+        .gauge("lanes_known", "Members that this node has a lane to.", named: "lanes") {
+            $0.peers.count
+        },
+        .gauge("lanes_open", "Lanes with an open connection.") { $0.openLanes },
+        .counter(
+            "lane_connections",
+            "Connections of lanes, by event.",
+            by: "event",
+            series: [
+                .init("dialled", named: "lane-connections-dialled") { $0.counts.dialled },
+                .init("answered", named: "lane-connections-answered") { $0.counts.answered },
+                .init("opened", named: "lane-connections-opened") { $0.counts.opened },
+            ]
+        ),
+        .counter(
+            "lane_openings_refused",
+            "Peers whose lane was refused, by reason.",
+            by: "reason",
+            prefix: "lane-refused-"
+        ) { $0.counts.refused },
+        .counter(
+            "lane_connections_ended",
+            "Connections of lanes that ended, by reason.",
+            by: "reason",
+            prefix: "lane-ended-"
+        ) { $0.counts.ended },
+        .counter(
+            "lane_messages",
+            "Messages given to lanes, and acknowledged.",
+            by: "event",
+            series: [
+                .init("sent", named: "lane-messages-sent") { $0.counts.messagesSent },
+                .init("acknowledged", named: "lane-messages-acknowledged") {
+                    $0.counts.messagesAcknowledged
+                },
+            ]
+        ),
+        .counter(
+            "lane_transferred_bytes",
+            "Bytes of lanes' connections, by direction.",
+            by: "direction",
+            series: [
+                .init("sent", named: "lane-bytes-sent") { $0.counts.bytesSent },
+                .init("received", named: "lane-bytes-received") { $0.counts.bytesReceived },
+            ]
+        ),
+        .counter(
+            "lane_repeated_frames",
+            "Repeated frames that were left out.",
+            named: "lane-frames-repeated"
+        ) { $0.repeatedFrames },
+    ]
+
+    /// Frames that arrived more than once, on all lanes.
+    private var repeatedFrames: UInt64 {
+        peers.values.reduce(counts.repeatedFrames) { $0 + $1.lane.repeatedFrames }
+    }
+}
+
+extension LaneCode {
+    /// One name for all unknown codes: a peer could make up any number of them.
+    fileprivate var countedReason: String { isKnown ? reason : "unknown" }
+}
+
+extension LaneEnd {
+    fileprivate var countedReason: String {
+        switch self {
+        case .closedByPeer(let code): "closed-by-peer-\(code.countedReason)"
+        case .refused(let code): "refused-\(code.countedReason)"
+        default: reason
+        }
+    }
+}

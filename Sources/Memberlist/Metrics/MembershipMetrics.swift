@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Counting
+import Membership
+
+/// The metrics of a `Participant`; they are here because the core knows no metrics.
+extension MembershipStatistics {
+    static let metrics: [Metric<Self>] = detection + table
+
+    private static let detection: [Metric<Self>] = [
+        .counter("probes", "Probes started.") { $0.probes },
+        .counter(
+            "degraded_probe",
+            "Probes begun while this node's health score was above 0.",
+            named: "probes-degraded",
+            swiftMetrics: "degraded.probe"
+        ) { $0.degradedProbes },
+        .counter(
+            "probe_outcomes",
+            "Probes by result.",
+            by: "outcome",
+            series: [
+                .init("direct", named: "acks-direct") { $0.directAcks },
+                .init("late", named: "acks-late") { $0.lateAcks },
+                .init("stream", named: "probes-saved-by-stream") { $0.probesSavedByStream },
+                .init("failed", named: "probes-failed") { $0.failedProbes },
+            ]
+        ),
+        .counter("relays_served", "Pings sent on behalf of other members.") { $0.relaysServed },
+        .counter("refutations", "Suspicions about this node that it refuted.", named: .refutations)
+        { $0.refutations },
+        .counter("suspicions", "Suspicions started.") { $0.suspicions },
+        .counter("suspicion_confirmations", "Confirmations of suspicions by other members.") {
+            $0.confirmations
+        },
+        .counter("suspicion_timeouts", "Suspicions that ended in declaring the member dead.") {
+            $0.suspicionTimeouts
+        },
+        .counter(
+            "degraded_timeout",
+            "Suspicion timeouts with fewer confirmations than expected.",
+            named: "suspicion-timeouts-degraded",
+            swiftMetrics: "degraded.timeout"
+        ) { $0.degradedTimeouts },
+        .counter("pauses", "Times the process was paused for a second or more.", named: .pauses) {
+            $0.pauses
+        },
+    ]
+
+    private static let table: [Metric<Self>] = [
+        .counter("gossip_rounds", "Rounds of gossip that had updates to send.") { $0.gossipRounds },
+        .counter("broadcasts", "Broadcasts queued.", named: "user-broadcasts") {
+            $0.userBroadcasts
+        },
+        .counter(
+            "msg_alive",
+            "Alive messages that changed the member table.",
+            named: "alive-accepted",
+            swiftMetrics: "msg.alive"
+        ) { $0.aliveAccepted },
+        .counter(
+            "msg_suspect",
+            "Suspect messages that changed the member table.",
+            named: "suspect-accepted",
+            swiftMetrics: "msg.suspect"
+        ) { $0.suspectAccepted },
+        .counter(
+            "msg_dead",
+            "Dead messages that changed the member table.",
+            named: "dead-accepted",
+            swiftMetrics: "msg.dead"
+        ) { $0.deadAccepted },
+        .counter("merges", "States of peers that were merged into the member table.") { $0.merges },
+        .counter("merges_refused", "States of peers that were refused.") { $0.mergesRefused },
+        .counter(
+            "members_forgotten",
+            "Members removed from gossip's table some time after they died or left."
+        ) { $0.reaped },
+        .counter("reconnects", "Attempts to reach a dead member again.") { $0.reconnects },
+        .counter("alive_conflicts", "Alive messages with a known name and another address.") {
+            $0.conflicts
+        },
+        .counter(
+            "name_takeovers",
+            "Attempts to take over a dead member's name, by result.",
+            by: "verdict",
+            series: [
+                .init("granted", named: "name-takeovers") { $0.takeovers },
+                .init("refused", named: "name-takeovers-refused") { $0.takeoversRefused },
+            ]
+        ),
+        .counter(
+            "outdated_alive_answered",
+            "Outdated alive messages that were answered with the newer state."
+        ) { $0.outdatedAliveAnswered },
+    ]
+
+    fileprivate static let incompatibleVersions = "incompatible-versions"
+
+    /// What the member table has dropped, by reason.
+    var drops: [String: UInt64] {
+        let counts: [String: Int] = [
+            "unusable-alive": droppedUnusableAlive,
+            Self.incompatibleVersions: droppedIncompatibleVersions,
+            "address-not-allowed": droppedAddressNotAllowed,
+            "table-full": droppedTableFull,
+            "relays-full": droppedRelaysFull,
+            "unbeatable-incarnation": droppedUnbeatable,
+            "incarnation-jumps": droppedIncarnationJumps,
+            "overlong-names": droppedOverlongNames,
+            "misdirected-pings": droppedMisdirectedPings,
+            "unusable-relays": droppedUnusableRelays,
+            "unawaited-acks": droppedUnawaitedAcks,
+            "unknown-states": droppedUnknownStates,
+            "oversize-broadcasts": droppedOversizeBroadcasts,
+            "broadcasts-queue-full": droppedBroadcastsQueueFull,
+            "refused-members": droppedRefusedMembers,
+            "oversize-ack-payloads": droppedOversizeAckPayloads,
+        ]
+        return counts.mapValues { UInt64(clamping: $0) }
+    }
+}
+
+extension CountName {
+    package static let pauses: Self = "pauses"
+    package static let refutations: Self = "refutations"
+    package static let droppedIncompatibleVersions: Self =
+        "\(dropped.text)\(MembershipStatistics.incompatibleVersions)"
+}
