@@ -150,8 +150,10 @@ import Testing
                     .proxy(RelayRefusal($0, "x."), "a", isIdempotent: isIdempotent)
                 }
         }
-        return ofProxy + failures.map { .call($0, "a") }
-            + statuses.map { .call($0, [], "a", method: "b") } + refusals.map { .reply($0) }
+        let errors =
+            failures.map { CallError($0, member: "a") } + statuses.compactMap { CallError($0, []) }
+        let ofCalls = errors.map { Problem.call($0, "a", method: "b") }
+        return ofProxy + ofCalls + refusals.map { .reply($0) }
     }()
 
     @Test func `every code that can be sent is described, and no other`() throws {

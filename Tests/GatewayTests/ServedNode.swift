@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Logging
+import Synchronization
 import TestSupport
 
 @testable import Gateway

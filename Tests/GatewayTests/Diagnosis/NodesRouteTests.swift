@@ -177,10 +177,10 @@ import Testing
     }
 
     @Test func `an answer without end is refused at its limit`() async throws {
-        let large = String(repeating: " ", count: NodesRoute.answerBytes + 1)
+        let large = String(repeating: " ", count: PeerMethod.read.rules.replyLimit + 1)
         let answer = try await Self.ask("members") { _ in (.ok, large) }
         #expect(answer.status == 502)
         let problem: ProblemBody = try answer.decoded()
-        #expect(problem.code == "answer-too-large" && problem.limit == NodesRoute.answerBytes)
+        #expect(problem.code == "answer-too-large" && problem.limit == PeerMethod.read.rules.replyLimit)
     }
 }
