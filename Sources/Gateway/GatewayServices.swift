@@ -112,7 +112,6 @@ package final class GatewayServices: NodeDelegate {
     }
 
     package func didPublish() {
-        history.nodeHasPublished()
         roster.nodeHasPublished()
         membersChanged()
     }

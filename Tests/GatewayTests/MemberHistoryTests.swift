@@ -68,8 +68,9 @@ import Testing
         history.hear(.died("db-1"))
         history.hear(.changed(.joined(Member("db-1")), isSelf: false))
         // The node has not published its new snapshot yet.
+        history.removeMembers(returnedIn: .of([]))
         #expect(names(history) == ["db-1"])
-        history.nodeHasPublished()
+        history.removeMembers(returnedIn: .of([Member("db-1")]))
         #expect(names(history, [Member("db-1")]) == ["db-1"])
         #expect(names(history) == [])
     }
@@ -163,6 +164,7 @@ import Testing
     @Test func `members that flap for hours take bounded memory`() {
         var former = FormerMembers(retention: Retention())
         var troubles = MemberTroubles()
+        let table = MemberSnapshot.of((0..<1_000).map { "n\($0)" }.sorted().map { Member($0) })
         for round in 0..<20 {
             for number in 0..<1_000 {
                 let name = "n\(number)"
@@ -174,7 +176,7 @@ import Testing
                     troubles.add(missed, lastAnswer: nil)
                 }
             }
-            _ = former.removeReturned()
+            _ = former.removeReturned(in: table)
         }
         #expect(former.order.values.reduce(0) { $0 + $1.count } < 10_000)
         #expect(troubles.observations.values.allSatisfy { $0.count == MemberTroubles.ofOneKind })
@@ -226,7 +228,7 @@ import Testing
             history.hear(.left("web-1"))
             history.hear(.died("back"))
             history.hear(.changed(.joined(Member("back")), isSelf: false))
-            history.nodeHasPublished()
+            history.removeMembers(returnedIn: .of([Member("back")]))
             return (history.members(in: .of([])), history.page(HistoryFilter()))
         }
         clock.pass(3_600_000)
@@ -254,7 +256,7 @@ import Testing
         try await run { history in
             #expect(history.remove("a", from: history.roster(.of([]))) == .removed)
             history.hear(.changed(.joined(Member("b")), isSelf: false))
-            history.nodeHasPublished()
+            history.removeMembers(returnedIn: .of([Member("b")]))
         }
         let members = try await run { $0.roster(.of([])).members }
         #expect(members.map(\.name) == ["c"])

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Logging
+import Synchronization
 import TestSupport
 import Testing
 
@@ -14,13 +15,32 @@ import Testing
         let members = Watched([Member("db")])
         let readiness = Node.Readiness(wantsToJoin: false, hasJoined: true, isLeaving: false)
 
+        /// Runs once, while a reader has the snapshot and nothing else yet.
+        let interruption = Mutex<(@Sendable () -> Void)?>(nil)
+
         var snapshot: MemberSnapshot {
             let members = members.value
+            interruption.withLock { $0.take() }?()
             return MemberSnapshot(version: UInt64(members.count), localName: "", members: members)
         }
         var snapshotVersion: UInt64 { snapshot.version }
 
         func perform(_ work: @escaping @Sendable () -> Void) { work() }
+    }
+
+    @Test func `a member that returns while the roster is read is not missing`() {
+        let (source, history) = (Source(), MemberHistory())
+        let roster = Roster(source, history: history)
+        history.hear(.died("web"))
+        #expect(roster.isComplete)
+        source.interruption.withLock {
+            $0 = {
+                history.hear(.changed(.joined(Member("web")), isSelf: false))
+                source.members.update { $0.append(Member("web")) }
+                roster.nodeHasPublished()
+            }
+        }
+        #expect(roster.soFar.snapshot.members.map(\.name) == ["db", "web"])
     }
 
     @Test func `it serves the members and their changes, and no route that acts`() async throws {

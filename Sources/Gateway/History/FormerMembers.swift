@@ -66,10 +66,11 @@ struct FormerMembers: Sendable {
     /// Removes the members that are alive again, once the node has published them.
     ///
     /// - Returns: whether there were any.
-    mutating func removeReturned() -> Bool {
-        for name in returned { entries[name] = nil }
-        defer { returned = [] }
-        return !returned.isEmpty
+    mutating func removeReturned(in table: MemberSnapshot) -> Bool {
+        let listed = returned.filter { table.member(named: $0) != nil }
+        for name in listed { entries[name] = nil }
+        returned.subtract(listed)
+        return !listed.isEmpty
     }
 
     /// Removes the members whose time is over, and returns their names.

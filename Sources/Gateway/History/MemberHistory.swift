@@ -199,11 +199,10 @@ package final class MemberHistory: Sendable {
         state.changes += 1
     }
 
-    /// Lets go of members that are alive again, on the node's thread after each new snapshot.
-    func nodeHasPublished() {
-        guard !isEmpty.load(ordering: .relaxed) else { return }
+    /// Removes the former members that are alive again, if the node's table has them by now.
+    func removeMembers(returnedIn table: MemberSnapshot) {
         let hasChanged = state.withLock { state in
-            guard state.former.removeReturned() else { return false }
+            guard state.former.removeReturned(in: table) else { return false }
             state.changes += 1
             publish(state)
             return true
@@ -213,7 +212,7 @@ package final class MemberHistory: Sendable {
 
     /// Shows other threads what they read without the lock.
     private func publish(_ state: borrowing State) {
-        changes.store(state.changes, ordering: .relaxed)
+        changes.store(state.changes, ordering: .releasing)
         isEmpty.store(state.former.entries.isEmpty, ordering: .releasing)
     }
 
@@ -222,7 +221,7 @@ package final class MemberHistory: Sendable {
     /// How often the former members have changed; removes those whose time is over.
     var changeCount: UInt64 {
         if hasFormerMembers { removeExpired() }
-        return changes.load(ordering: .relaxed)
+        return changes.load(ordering: .acquiring)
     }
 
     var hasFormerMembers: Bool { !isEmpty.load(ordering: .acquiring) }

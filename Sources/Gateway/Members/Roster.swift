@@ -62,18 +62,28 @@ final class Roster: Sendable {
     var soFar: RosterSnapshot {
         // Read first: a complete list is never made of an earlier table.
         let isComplete = isComplete
-        let (snapshot, changes) = (source.snapshot, history.changeCount)
+        // A member that returns enters the table, and then leaves the former members. Between the
+        // two reads it could do both, and be missing; so they are repeated after a change.
+        while true {
+            if let roster = merge(unlessChangedSince: history.changeCount, isComplete) {
+                return roster
+            }
+        }
+    }
+
+    private func merge(unlessChangedSince changes: UInt64, _ isComplete: Bool) -> RosterSnapshot? {
+        let snapshot = source.snapshot
         let version = Self.version(snapshot.version, changes, isComplete)
         guard history.hasFormerMembers else {
+            guard history.changeCount == changes else { return nil }
             return RosterSnapshot(snapshot, version: version, isComplete: isComplete)
         }
-        return merged.withLock { merged in
-            if let merged, merged.snapshot.version == version { return merged }
-            let former = history.formerMembers
-            let roster = RosterSnapshot(snapshot, former, version: version, isComplete: isComplete)
-            merged = roster
-            return roster
-        }
+        if let known = merged.withLock({ $0 }), known.snapshot.version == version { return known }
+        let former = history.formerMembers
+        guard history.changeCount == changes else { return nil }
+        let roster = RosterSnapshot(snapshot, former, version: version, isComplete: isComplete)
+        merged.withLock { $0 = roster }
+        return roster
     }
 
     /// The version of `soFar`, which costs less.
@@ -152,11 +162,17 @@ final class Roster: Sendable {
         whenComplete: @escaping @Sendable () -> Void
     ) {
         hooks.withLock { $0 = Hooks(whenDead: whenDead, whenComplete: whenComplete) }
-        nodeHasPublished()
+        setTimeout()
+    }
+
+    /// Follows a new snapshot or readiness, on the node's thread.
+    func nodeHasPublished() {
+        if history.hasFormerMembers { history.removeMembers(returnedIn: source.snapshot) }
+        setTimeout()
     }
 
     /// Sets the time limit for the expected members, once the node has come far enough.
-    func nodeHasPublished() {
+    private func setTimeout() {
         guard !isComplete, case let readiness = source.readiness, mayComplete(readiness) else {
             return
         }
