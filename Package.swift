@@ -36,6 +36,7 @@ func tests(_ name: String, _ uses: Target.Dependency..., data: [String] = []) ->
 /// Bytes, time and chance in; values out; none of these can name a socket.
 let core: [Target] = [
     module("Determinism"),
+    module("TextForms"),
     module("JSONText"),
     module("Wire"),
     module("WireSecurity", "COpenSSL", "Wire"),
@@ -82,7 +83,7 @@ let edges: [Target] = [
         dependencies: [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", "Counting", logging, deque,
+            "Determinism", "Serf", "Wire", "Counting", "TextForms", logging, deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -97,13 +98,14 @@ let programs: [Target] = [
         dependencies: [
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
-            "Determinism", argumentParser, logging,
+            "Determinism", "TextForms", argumentParser, logging,
         ]
     ),
     .executableTarget(
         name: "pingctl",
         dependencies: [
             "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
+            "TextForms",
             argumentParser,
         ]
     ),
@@ -126,6 +128,7 @@ let testing: [Target] = [
     program("journal-writer", "Journal", "Reactor", "Determinism", in: "Tests/JournalWriter"),
 
     tests("Determinism"),
+    tests("TextForms", "TextForms"),
     tests("JSONText", "JSONText"),
     tests("Wire", "Wire", "CapturedVectors"),
     tests("WireSecurity", "WireSecurity", "CapturedVectors"),

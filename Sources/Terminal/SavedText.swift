@@ -32,29 +32,3 @@ package enum SavedText {
             .map { $0 + 1 }
     }
 }
-
-/// Splits text by bytes.
-///
-/// `split` compares whole characters, and so misses the line feed of CRLF, and a separator before a
-/// combining accent.
-extension StringProtocol {
-    /// The parts between an ASCII character, empty ones too.
-    package func parts(between separator: Unicode.Scalar, atMost count: Int = .max) -> [String] {
-        Array(utf8)
-            .split(
-                separator: UInt8(ascii: separator),
-                maxSplits: count - 1,
-                omittingEmptySubsequences: false
-            )
-            .map { String(decoding: $0, as: UTF8.self) }
-    }
-
-    /// The lines without their LF or CRLF; the last one is empty if the text ends with a line.
-    package var textLines: [String] {
-        var lines = parts(between: "\n")
-        for index in lines.indices.dropLast() where lines[index].unicodeScalars.last == "\r" {
-            lines[index].unicodeScalars.removeLast()
-        }
-        return lines
-    }
-}

@@ -172,7 +172,6 @@ import Testing
         }
         #expect(DashboardPage.acceptsHTML(["Accept": "a/\u{600},text/html"]))
         #expect(EntityTag.isFresh(["If-None-Match": "\u{600}, W/\"1\""], tag: "\"1\""))
-        #expect("a\u{600},\u{301}b,".parts(separatedBy: ",") == ["a\u{600}", "\u{301}b", ""])
     }
 
     // MARK: The node beside the application

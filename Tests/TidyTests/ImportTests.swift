@@ -9,6 +9,7 @@ import Testing
     /// Beside these and the standard library, a target imports nothing.
     private static let allowed: [String: Set<String>] = [
         "Determinism": [],
+        "TextForms": [],
         "JSONText": [],
         "Wire": [],
         "WireSecurity": ["Wire", "COpenSSL", "Glibc"],
@@ -35,7 +36,7 @@ import Testing
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
-            "Counting", "Glibc",
+            "Counting", "Glibc", "TextForms",
         ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc"],
@@ -43,11 +44,11 @@ import Testing
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "ArgumentParser",
             "PrometheusText", "YAMLText", "FoundationEssentials", "Logging", "Reactor", "TLS",
-            "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc",
+            "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc", "TextForms",
         ],
         "pingctl": [
             "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",
-            "CWatchdog", "FoundationEssentials", "Glibc",
+            "CWatchdog", "FoundationEssentials", "Glibc", "TextForms",
         ],
         "pingsim": ["Simulation", "ArgumentParser", "Glibc"],
         "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],
@@ -71,7 +72,7 @@ import Testing
     @Test func `the pure targets read no clock and no chance of the system`() {
         let pure: Set = [
             "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
-            "GatewayAPI", "Simulation", "MulticastDNS",
+            "GatewayAPI", "Simulation", "MulticastDNS", "TextForms",
         ]
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",

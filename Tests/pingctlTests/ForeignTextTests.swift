@@ -39,7 +39,6 @@ import Testing
     }
 
     @Test func `lines, tags and contexts are split by bytes`() throws {
-        #expect("a\r\nb\n\u{301}\r".textLines == ["a", "b", "\u{301}\r"])
         #expect(TagText.parts("k=\u{301}a=b")?.key == "k")
         let file = try ContextFile(parsing: "contexts: {}\r\n  a:\r\n    url: b\r\n")
         #expect(file["a"]?.url == "b")

@@ -7,6 +7,7 @@ import HTTPServer
 import JSONText
 import Messaging
 import Reactor
+import TextForms
 
 /// `GET /rpc/next` and `POST /rpc/{id}/reply`: an application leases calls and answers them.
 ///

@@ -3,6 +3,7 @@
 import HTTP1
 import HTTPServer
 import JSONText
+import TextForms
 import WireSecurity
 
 /// The dashboard: one page with its style and script, joined from the files of this folder, which

@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Messaging
+import TextForms
 
 /// `GET /events`: events about members and messages, as server-sent events.
 struct EventsRoute: Sendable {

@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import TextForms
 
 /// `GET /history`: what has happened to members, and what led to it.
 struct HistoryRoute: Sendable {

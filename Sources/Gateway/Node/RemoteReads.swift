@@ -6,6 +6,7 @@ import Memberlist
 import Messaging
 import PrometheusText
 import Synchronization
+import TextForms
 
 /// `GET /nodes/{name}/{path}`: reads the API of another member, over a lane.
 ///

@@ -3,6 +3,7 @@
 import HTTP1
 import HTTPServer
 import Reactor
+import TextForms
 
 /// What a request to `/proxy/{member}/{path}` asks for.
 struct ApplicationTarget: Equatable, Sendable {

@@ -4,6 +4,7 @@ import GatewayAPI
 import HTTP1
 import HTTPServer
 import Reactor
+import TextForms
 
 /// Rewrites the heads of relayed requests and responses.
 struct ProxyHead: Sendable {

@@ -2,6 +2,7 @@
 
 import HTTP1
 import HTTPServer
+import TextForms
 
 /// The address under which clients see the application beside a member, such as
 /// `http://node1:8946/proxy/web1`.
@@ -104,15 +105,16 @@ struct PublicAddress: Equatable, Sendable {
     /// Confines a cookie to the application: its path lies below `prefix`, and other hosts do not
     /// get it (RFC 6265 §4.1.2).
     func cookie(_ text: String, of target: String) -> String {
+        let isSpace: (Character) -> Bool = { $0 == " " || $0 == "\t" }
         var path: Substring?
         let kept = text.split(separator: ";", omittingEmptySubsequences: false).enumerated()
             .filter { index, part in
                 let sides = part.split(separator: "=", maxSplits: 1)
-                switch sides.first.map({ $0.trimmed.lowercased() }) {
+                switch sides.first.map({ $0.trimmed(where: isSpace).lowercased() }) {
                 case "domain" where index > 0: return false
                 case "path" where index > 0:
                     // The last one counts.
-                    path = sides.count > 1 ? sides[1].trimmed : nil
+                    path = sides.count > 1 ? sides[1].trimmed(where: isSpace) : nil
                     return false
                 default: return true
                 }
@@ -165,15 +167,5 @@ struct WebAddress: Equatable {
         else { return false }
         let usual = isSecure == true ? "443" : "80"
         return isSecure == nil || own.port ?? usual == wanted.port ?? usual
-    }
-}
-
-extension Substring {
-    /// The text without spaces and tabs at its ends.
-    fileprivate var trimmed: Substring {
-        let isSpace: (Character) -> Bool = { $0 == " " || $0 == "\t" }
-        var text = drop(while: isSpace)
-        while let last = text.last, isSpace(last) { text.removeLast() }
-        return text
     }
 }

@@ -4,6 +4,7 @@ import GatewayAPI
 import HTTP1
 import HTTPServer
 import JSONText
+import TextForms
 
 /// How to read a request's body.
 enum BodyType: Equatable {

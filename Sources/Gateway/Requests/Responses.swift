@@ -4,6 +4,7 @@ import GatewayAPI
 import HTTP1
 import HTTPServer
 import JSONText
+import TextForms
 
 /// Makes the responses that all routes have in common.
 extension Response {

@@ -5,6 +5,7 @@ import FoundationEssentials
 import GatewayAPI
 import JSONText
 import Terminal
+import TextForms
 
 /// `pingctl query`: both sides of queries.
 struct QueryCommand: ParsableCommand {

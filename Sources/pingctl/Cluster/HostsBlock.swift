@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The lines of a hosts file that belong to pingctl; all others stay as they are.
 enum HostsBlock {
     private static let begin = "# BEGIN pingctl members"
@@ -19,7 +21,7 @@ enum HostsBlock {
         var kept: [[UInt8]] = []
         var (opened, place): (Int?, Int?) = (nil, nil)
         for row in rows {
-            let text = ASCIISpace.trimming(row)
+            let text = row.trimmed
             // The nearest beginning: what a person has put behind a mark without an end stays.
             if text.elementsEqual(begin.utf8) { opened = kept.count }
             if let start = opened, text.elementsEqual(end.utf8) {

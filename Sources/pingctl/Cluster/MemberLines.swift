@@ -3,6 +3,7 @@
 import GatewayAPI
 import Glibc
 import Terminal
+import TextForms
 
 /// Members as lines of a file that other programs read: `/etc/hosts`, or what a template says.
 ///
@@ -84,7 +85,7 @@ struct MemberLines: Equatable {
     ///
     /// A line that ends with CRLF is written with CRLF.
     init(template: String) throws(Malformed) {
-        var rows = template.parts(between: "\n")
+        var rows = template.parts(separatedBy: "\n")
         if rows.last == "" { rows.removeLast() }
         var lines: [[Piece]] = []
         for row in rows { lines.append(try Self.pieces(of: row)) }

@@ -5,6 +5,7 @@ import CCurl
 import GatewayAPI
 import Glibc
 import Terminal
+import TextForms
 
 /// Options that say which node to ask, with which credentials, and how long to wait.
 struct ConnectionOptions: ParsableArguments {
@@ -246,7 +247,7 @@ struct ConnectionPlan {
         _ bytes: [UInt8],
         source: String
     ) throws(PingctlError) -> String {
-        let trimmed = ASCIISpace.trimming(SavedText.utf8(bytes))
+        let trimmed = SavedText.utf8(bytes).trimmed
         guard !trimmed.isEmpty, trimmed.allSatisfy({ 0x21...0x7E ~= $0 }) else {
             throw .invalidToken(source: source)
         }

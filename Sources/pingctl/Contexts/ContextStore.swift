@@ -3,6 +3,7 @@
 import Glibc
 import JSONText
 import Terminal
+import TextForms
 import YAMLText
 
 /// A node that the user has named: its URL, and the credentials for it.

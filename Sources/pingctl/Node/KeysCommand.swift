@@ -5,6 +5,7 @@ import FoundationEssentials
 import GatewayAPI
 import JSONText
 import Terminal
+import TextForms
 
 /// `pingctl keys`: the gossip keyring.
 struct KeysCommand: ParsableCommand {
@@ -241,9 +242,7 @@ enum KeyFile {
     ///
     /// Checked here, so that another file, perhaps with another secret, is not sent to the node.
     static func installation(of path: String) throws(PingctlError) -> [UInt8] {
-        let line = ASCIISpace.trimming(
-            SavedText.utf8(try InputFile.named(path, limitBytes: fileLimitBytes))
-        )
+        let line = SavedText.utf8(try InputFile.named(path, limitBytes: fileLimitBytes)).trimmed
         let text = String(decoding: line, as: UTF8.self)
         guard let key = Data(base64Encoded: text), sizes.contains(key.count) else {
             throw .invalidKey(path: path)

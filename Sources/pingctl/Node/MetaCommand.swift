@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import JSONText
 import Terminal
+import TextForms
 
 /// `pingctl meta`: this node's tags.
 struct MetaCommand: ParsableCommand {
@@ -179,7 +180,7 @@ extension CommandContext {
 enum TagText {
     /// The key ends at the first equals sign, and is not empty.
     static func parts(_ text: String) -> (key: String, value: String)? {
-        let parts = text.parts(between: "=", atMost: 2)
+        let parts = text.parts(separatedBy: "=", atMost: 2)
         return parts.count == 2 && !parts[0].isEmpty ? (parts[0], parts[1]) : nil
     }
 

@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import JSONText
 import Terminal
+import TextForms
 
 /// `pingctl metrics`: GET /metrics.
 struct MetricsCommand: GatewayCommand {

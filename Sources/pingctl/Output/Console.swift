@@ -3,6 +3,7 @@
 import Glibc
 import JSONText
 import Terminal
+import TextForms
 
 /// Standard output and standard error, written without a buffer.
 struct Console {

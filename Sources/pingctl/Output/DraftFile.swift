@@ -2,6 +2,7 @@
 
 import Glibc
 import Terminal
+import TextForms
 
 /// A file that appears under its name when it is complete; until then it lies beside it as `.part`.
 ///
@@ -58,7 +59,7 @@ final class DraftFile {
 
     /// The folder of a path with its last slash, and the name in it.
     static func split(_ path: String) -> (folder: String, name: String) {
-        let parts = path.parts(between: "/")
+        let parts = path.parts(separatedBy: "/")
         let folder = parts.count == 1 ? "." : parts.dropLast().joined(separator: "/")
         return (folder + "/", parts[parts.count - 1])
     }

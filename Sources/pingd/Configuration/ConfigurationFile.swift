@@ -2,6 +2,7 @@
 
 import JSONText
 import Terminal
+import TextForms
 import YAMLText
 
 /// The YAML file with settings: what it sets, and on which lines.
@@ -124,7 +125,7 @@ extension ConfigurationFile {
     /// A tag's value and a path may have commas in them, so those are split only if each part is a
     /// tag or a path.
     private static func items(_ text: String, of setting: Setting) -> [String] {
-        let items = text.parts(between: ",").map(\.trimmed)
+        let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {
             case "meta": items.allSatisfy { $0.contains("=") }

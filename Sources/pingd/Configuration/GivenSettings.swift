@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Terminal
+import TextForms
 
 /// The settings that were given: flags beat variables, and variables beat the file.
 struct GivenSettings: Sendable {
@@ -41,7 +42,7 @@ struct GivenSettings: Sendable {
             if let texts = flags[name], !texts.isEmpty {
                 entries[name] = Entry(texts: texts, origin: .flag(name))
             } else if let text = environment[setting.variable] {
-                let items = text.parts(between: ",")
+                let items = text.parts(separatedBy: ",")
                 entries[name] = Entry(
                     texts: setting.form == .list ? items.map(\.trimmed) : [text],
                     origin: .variable(setting.variable)

@@ -6,6 +6,7 @@ import GatewayAPI
 import Glibc
 import JSONText
 import Terminal
+import TextForms
 
 /// The keys of gossip in a file, as Serf keeps them: a JSON array of keys in base64.
 ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Terminal
+import TextForms
 
 /// A setting of `serf agent`, and what pingd has in its place.
 ///
@@ -78,7 +79,7 @@ struct SerfSetting {
     static func advice(onArguments arguments: [String]) -> String? {
         var found: [(given: String, counterpart: Counterpart)] = []
         for argument in arguments where argument.hasPrefix("-") {
-            let given = argument.parts(between: "=")[0]
+            let given = argument.parts(separatedBy: "=")[0]
             let name = String(given.drop { $0 == "-" })
             guard !given.hasPrefix("--") || Setting.named(name) == nil,
                 !found.contains(where: { $0.given == given })

@@ -5,6 +5,7 @@ import Gateway
 import Glibc
 import JSONText
 import Terminal
+import TextForms
 
 /// An IP address and a port, as flags and files write them.
 struct AddressText: Equatable, Sendable {
@@ -213,7 +214,7 @@ enum JoinText {
 
     /// Splits lists with commas, and refuses what cannot be an address.
     static func addresses(_ texts: [String]) throws(SettingError) -> [String] {
-        let parts = texts.flatMap { $0.parts(between: ",") }
+        let parts = texts.flatMap { $0.parts(separatedBy: ",") }
         return try parts.map { part throws(SettingError) in try address(part.trimmed) }
     }
 
@@ -252,19 +253,10 @@ enum PlainText {
     /// Splits lists with commas, and removes the white space around the items.
     static func items(_ texts: [String]) throws(SettingError) -> [String] {
         let items = texts.flatMap { text in
-            text.parts(between: ",").map(\.trimmed)
+            text.parts(separatedBy: ",").map(\.trimmed)
         }
         guard !items.contains("") else { throw .empty }
         return items
-    }
-}
-
-extension StringProtocol {
-    /// The text without white space at its ends.
-    var trimmed: String {
-        var text = Substring(self).drop(while: \.isWhitespace)
-        while text.last?.isWhitespace == true { text.removeLast() }
-        return String(text)
     }
 }
 
@@ -293,7 +285,7 @@ enum TagText {
         guard !pairs.isEmpty else { return [] }
         var tags: [String: String] = [:]
         for pair in pairs {
-            let parts = pair.parts(between: "=", atMost: 2)
+            let parts = pair.parts(separatedBy: "=", atMost: 2)
             guard parts.count == 2, !parts[0].isEmpty else {
                 throw SettingError("\(pair.quoted) is not a tag; write KEY=VALUE")
             }

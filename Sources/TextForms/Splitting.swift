@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Splits text at the bytes of ASCII separators: headers, targets, settings and files.
+///
+/// The functions of `String` compare whole characters. They miss the line feed of CRLF, and a
+/// separator beside U+0600 or a combining mark.
+extension StringProtocol {
+    /// The parts between the separators, also the empty ones.
+    ///
+    /// The last of `count` parts has the rest of the text.
+    package func parts(separatedBy separator: Unicode.Scalar, atMost count: Int = .max) -> [String]
+    {
+        utf8.split(
+            separator: UInt8(ascii: separator),
+            maxSplits: count - 1,
+            omittingEmptySubsequences: false
+        )
+        .map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// The text up to the first separator; all of it if it has no separator.
+    package func part(before separator: Unicode.Scalar) -> String {
+        String(decoding: utf8.prefix { $0 != UInt8(ascii: separator) }, as: UTF8.self)
+    }
+
+    /// The lines without their LF or CRLF; the last one is empty if the text ends with a line.
+    package var textLines: [String] {
+        var lines = parts(separatedBy: "\n")
+        for index in lines.indices.dropLast() where lines[index].unicodeScalars.last == "\r" {
+            lines[index].unicodeScalars.removeLast()
+        }
+        return lines
+    }
+}
+
+// MARK: Trimming
+
+extension BidirectionalCollection {
+    /// Removes the elements that match from both ends.
+    @inlinable
+    package func trimmed(where matches: (Element) -> Bool) -> SubSequence {
+        var rest = drop(while: matches)
+        while let last = rest.last, matches(last) { rest.removeLast() }
+        return rest
+    }
+}
+
+extension StringProtocol {
+    /// The text without Unicode's white space at its ends, for what people type.
+    package var trimmed: String { String(trimmed(where: \.isWhitespace)) }
+
+    /// The text without spaces and tabs at its ends, for headers (OWS, RFC 9110 §5.6.3).
+    package var withoutOuterSpace: String {
+        String(decoding: Array(utf8).trimmed { $0 == 0x20 || $0 == 0x09 }, as: UTF8.self)
+    }
+}
+
+extension [UInt8] {
+    /// The bytes without ASCII's white space at their ends, for the content of files.
+    package var trimmed: ArraySlice<UInt8> { trimmed { $0 == 0x20 || 0x09...0x0D ~= $0 } }
+}
