@@ -39,14 +39,14 @@ let core: [Target] = [
     module("TextForms"),
     module("JSONText"),
     module("Wire"),
-    module("WireSecurity", "COpenSSL", "Wire"),
+    module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
     module("Membership", "Wire", "Determinism"),
     module("Serf", "Wire", "JSONText", "Determinism"),
     module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
     module("Simulation", "Membership", "Serf", "Wire", "Determinism"),
     module("HTTP1", "Determinism"),
-    module("GatewayAPI", "JSONText"),
-    module("MulticastDNS"),
+    module("GatewayAPI", "JSONText", "TextForms"),
+    module("MulticastDNS", "TextForms"),
     module("Counting"),
     module("PrometheusText", coreMetrics),
 ]
@@ -65,7 +65,7 @@ let cLibraries: [Target] = [
 /// Descriptors, threads, files.
 let edges: [Target] = [
     module("Reactor", "CLinux", "Determinism", heap),
-    module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", deque),
+    module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
     module("TLS", "COpenSSL", "Reactor"),
     module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
     module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism"),
@@ -109,7 +109,7 @@ let programs: [Target] = [
             argumentParser,
         ]
     ),
-    program("pingsim", "Simulation", argumentParser),
+    program("pingsim", "Simulation", "TextForms", argumentParser),
     program("embedded-node", "Memberlist", logging, in: "Sources/Examples/embedded-node"),
     program("calling-node", "Memberlist", logging, in: "Sources/Examples/calling-node"),
     program("ping-pong", "Memberlist", logging, in: "Sources/Examples/ping-pong"),

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Durations as the API, the flags and the configuration file write them: `500ms`, `3s`, `1h`.
 extension Duration {
     /// The longest that can be written: 1,000 hours.
@@ -166,7 +168,7 @@ package enum PercentEncoding {
             case let byte where characters.utf8.contains(byte):
                 encoded.unicodeScalars.append(.init(byte))
             default:
-                encoded += (byte < 0x10 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+                encoded += "%" + byte.hexadecimal(digits: 2).uppercased()
             }
         }
         return encoded

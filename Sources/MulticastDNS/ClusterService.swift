@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// A cluster as a service of the local network: `_serf_NAME._tcp.local`, as `serf agent -discover`
 /// names it (RFC 6763).
 ///
@@ -103,9 +105,9 @@ package struct ClusterService: Sendable {
 
     private func records(of member: Member, called instance: String) -> [DNSRecord] {
         let instance = DNSName(labels: [Self.label(instance)] + name.labels)
-        let digits = member.address.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
+        let digits = member.address.hexadecimal
         // Of its own, so that nothing is claimed about the name of the machine.
-        let host = DNSName(labels: [Array("pingd-\(digits.joined())".utf8), Array("local".utf8)])
+        let host = DNSName(labels: [Array("pingd-\(digits)".utf8), Array("local".utf8)])
         let contents: [(DNSName, DNSRecord.Content)] = [
             (name, .pointer(instance)), (instance, .service(port: member.port, host: host)),
             (instance, .text([5] + Array("pingd".utf8))), (host, .address(member.address)),

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The encryption keys of a cluster (protocol §19).
 ///
 /// The first one, the *primary* key, encrypts, and all of them decrypt. To replace a key without a
@@ -95,8 +97,5 @@ package enum KeyID {
     /// The first 8 bytes of the key's SHA-256, as 16 hexadecimal digits.
     package static func of(_ key: [UInt8]) -> String { text(ContentHash.sha256(key)) }
 
-    static func text(_ digest: [UInt8]) -> String {
-        digest.prefix(8)
-            .map { String($0 >> 4, radix: 16) + String($0 & 0xF, radix: 16) }.joined()
-    }
+    static func text(_ digest: [UInt8]) -> String { digest.prefix(8).hexadecimal }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Simulation
+import TextForms
 
 /// `pingsim converge`: measures how fast clusters learn of a change and of a crash, or form.
 struct ConvergeCommand: AsyncParsableCommand {
@@ -162,7 +163,7 @@ struct ConvergeReport {
     static var head: String { row(titles) + "\n" + row(units) }
 
     private static func row(_ cells: [String]) -> String {
-        cells.map { String(repeating: " ", count: max(1, 12 - $0.count)) + $0 }.joined()
+        cells.map { " " + $0.rightAligned(width: 11) }.joined()
     }
 
     var row: String {
@@ -248,7 +249,7 @@ struct JoinReport {
                 "packets and streams",
                 "\(Figure.grouped(counts.messages)), \(Figure.grouped(counts.bytes)) bytes"
             ),
-            ("trace", Figure.hexadecimal(result.trace)),
+            ("trace", result.trace.hexadecimal(digits: 16)),
             ("simulated", time(result.simulated)), ("took", "\(time(wall)) here"),
             ("events", "\(Figure.grouped(counts.events)), \(Figure.grouped(perSecond)) a second"),
         ]
@@ -267,7 +268,7 @@ struct JoinReport {
             "\"messages\":\(result.counts.messages)", "\"bytes\":\(result.counts.bytes)",
             "\"simulated_seconds\":\(time(result.simulated))", "\"wall_seconds\":\(time(wall))",
             "\"events\":\(result.counts.events)", "\"events_per_second\":\(perSecond)",
-            "\"trace\":\"\(Figure.hexadecimal(result.trace))\"",
+            "\"trace\":\"\(result.trace.hexadecimal(digits: 16))\"",
             "\"violations\":\(result.violations.count)",
         ]
         return "{\(fields.joined(separator: ","))}"

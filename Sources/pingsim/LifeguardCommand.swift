@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Simulation
+import TextForms
 
 /// `pingsim lifeguard`: repeats the interval experiment of the Lifeguard paper.
 struct LifeguardCommand: AsyncParsableCommand {
@@ -192,8 +193,7 @@ struct LifeguardReport {
     }
 
     private func row(_ name: String, _ cells: [String]) -> String {
-        name + String(repeating: " ", count: max(0, 20 - name.count))
-            + cells.map { String(repeating: " ", count: max(1, 32 - $0.count)) + $0 }.joined()
+        name.leftAligned(width: 20) + cells.map { " " + $0.rightAligned(width: 31) }.joined()
     }
 
     // MARK: JSON

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Glibc
 import Simulation
+import TextForms
 
 /// A line of progress on standard error, if that is a terminal.
 struct Progress {
@@ -32,12 +33,6 @@ enum Figure {
         return "\(scaled / scale).\(fraction)"
     }
 
-    /// All sixteen digits.
-    static func hexadecimal(_ word: UInt64) -> String {
-        let digits = String(word, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
-    }
-
     /// With commas between thousands.
     static func grouped(_ count: Int) -> String { PlotNumber.label(Double(count)) }
 
@@ -47,9 +42,7 @@ enum Figure {
         width: Int,
         _ violations: [Violation]
     ) -> String {
-        let lines = rows.map { name, value in
-            name + String(repeating: " ", count: width - name.count) + value
-        }
+        let lines = rows.map { name, value in name.leftAligned(width: width) + value }
         return (lines + violations.map { "  \($0)" }).joined(separator: "\n")
     }
 }

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Glibc
 import Simulation
+import TextForms
 
 /// `pingsim search`: runs many seeds and prints those that fail.
 struct SearchCommand: AsyncParsableCommand {
@@ -220,7 +221,7 @@ struct ChaosReport {
         return Figure.table(rows, width: 16, result.violations)
     }
 
-    private var hexadecimal: String { Figure.hexadecimal(result.trace.hash) }
+    private var hexadecimal: String { result.trace.hash.hexadecimal(digits: 16) }
 
     /// Escapes quotes and backslashes; the sentences have no control characters.
     private func escaped(_ text: String) -> String {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: COpenSSL Wire WireSecurity
+// modules: TextForms COpenSSL Wire WireSecurity
 // properties: DecryptProperties BrokenProperty Choices Edit
 // longest: 256
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: MulticastDNS
+// modules: TextForms MulticastDNS
 // properties: DNSProperties BrokenProperty
 // longest: 1024
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: JSONText GatewayAPI
+// modules: TextForms JSONText GatewayAPI
 // properties: GlobProperties BrokenProperty
 // longest: 400
 // seconds: 2

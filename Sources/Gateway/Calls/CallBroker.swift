@@ -7,6 +7,7 @@ package import Memberlist
 package import Messaging
 import Reactor
 import Synchronization
+import TextForms
 
 /// Gives the calls of other members to applications, which lease and answer them over HTTP.
 ///
@@ -194,10 +195,7 @@ package final class CallBroker: Sendable {
     /// Returns 128 random bits in hexadecimal.
     private static func newID() -> String {
         var random = SystemRandomNumberGenerator()
-        return (0..<2).map { _ in
-            let digits = String(random.next() as UInt64, radix: 16)
-            return String(repeating: "0", count: 16 - digits.count) + digits
-        }.joined()
+        return (0..<2).map { _ in (random.next() as UInt64).hexadecimal(digits: 16) }.joined()
     }
 
     // MARK: Time

@@ -57,11 +57,7 @@ struct DashboardPage: Sendable {
 
     init(_ body: [UInt8]) {
         self.body = body
-        let digits = ContentHash.sha256(body).prefix(16).map { byte in
-            let digits = String(byte, radix: 16)
-            return byte < 16 ? "0" + digits : digits
-        }
-        entityTag = "\"\(digits.joined())\""
+        entityTag = "\"\(ContentHash.sha256(body).prefix(16).hexadecimal)\""
         // Allows the page's own style and script and requests to its own origin. Code that a
         // message or a name injects can then neither run, nor load anything, nor send anything
         // away.

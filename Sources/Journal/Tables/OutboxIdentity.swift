@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The identity under which a message of the outbox is sent.
 ///
 /// A recipient knows the highest number that it has had under an identity, and takes what is not
@@ -91,8 +93,7 @@ extension JournalTransaction {
 
     /// The name of the identity that ends before a message, in the table `number`.
     private static func name(before number: UInt64) -> StoredValue {
-        let digits = String(number, radix: 16)
         // Of the same length, so that names sort like numbers.
-        return .name(namePrefix + String(repeating: "0", count: 16 - digits.count) + digits)
+        return .name(namePrefix + number.hexadecimal(digits: 16))
     }
 }

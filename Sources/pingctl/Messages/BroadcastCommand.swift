@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import Glibc
 import Terminal
+import TextForms
 
 /// `pingctl broadcast`: POST /broadcast.
 struct BroadcastCommand: NodeCommand {
@@ -175,8 +176,7 @@ enum Payload {
             switch scalar {
             case "\"", "\\": result += "\\\(scalar)"
             case "\u{0}"..."\u{1F}":
-                let digits = String(scalar.value, radix: 16)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+                result += "\\u" + scalar.value.hexadecimal(digits: 4)
             default: result.unicodeScalars.append(scalar)
             }
         }

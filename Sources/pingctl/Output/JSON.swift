@@ -3,6 +3,7 @@
 import FoundationEssentials
 import GatewayAPI
 import JSONText
+import TextForms
 
 /// Cuts JSON into lines without decoding it, so that no digit of it changes.
 enum JSONElements {
@@ -43,8 +44,7 @@ enum JSONElements {
                 continue
             }
             for unit in scalar.utf16 {
-                let digits = String(unit, radix: 16)
-                text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+                text += "\\u" + unit.hexadecimal(digits: 4)
             }
         }
         return Array(text.utf8)

@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import Glibc
 import JSONText
+import TextForms
 
 /// `pingctl bench`: POST /send, many times.
 struct BenchCommand: NodeCommand {
@@ -256,15 +257,11 @@ struct LatencyReport {
             let length = Int((share * Double(room)).rounded(.up))
             let bar = String(repeating: "#", count: length)
             let line =
-                Self.right(labels[index], labelWidth) + "  "
-                + Self.right(counts[index], countWidth)
+                labels[index].rightAligned(width: labelWidth) + "  "
+                + counts[index].rightAligned(width: countWidth)
             return line + (bar.isEmpty ? "" : "  " + bar) + "\n"
         }
         .joined()
-    }
-
-    private static func right(_ text: String, _ width: Int) -> String {
-        String(repeating: " ", count: max(0, width - text.utf8.count)) + text
     }
 
     /// Adds members in milliseconds; none without times.

@@ -3,6 +3,7 @@
 import Gateway
 import JSONText
 import TLS
+import TextForms
 import YAMLText
 
 /// Writes what `pingd --check-config` prints.
@@ -17,8 +18,7 @@ extension Configuration {
             let value = given[setting.name].map { text(of: setting, $0.texts) }
             let line = "\(setting.name): " + (value ?? setting.text(self))
             let entry = line.hasSuffix(" ") ? String(line.dropLast()) : line
-            let padding = String(repeating: " ", count: max(1, 40 - entry.count))
-            return entry + padding + "# " + remark(on: setting)
+            return entry.leftAligned(width: 39) + " # " + remark(on: setting)
         }
         return (["# Nothing is wrong. pingd would run with these settings:"] + remarks + lines)
             .joined(separator: "\n")

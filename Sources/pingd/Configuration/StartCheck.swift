@@ -6,6 +6,7 @@ import Journal
 import Memberlist
 import Reactor
 import Terminal
+import TextForms
 
 /// What `--check-config` tries on this machine, to find what a start would find.
 ///
@@ -135,8 +136,7 @@ struct RunningNode: CustomStringConvertible {
     /// The sockets that are bound to `port` and have no peer: the user of each, by its name in
     /// `/proc/PROCESS/fd`.
     private static func sockets(on port: UInt16) -> [String: String] {
-        let digits = String(port, radix: 16, uppercase: true)
-        let ending = ":" + String(repeating: "0", count: 4 - digits.count) + digits
+        let ending = ":" + port.hexadecimal(digits: 4).uppercased()
         var users: [String: String] = [:]
         for table in ["tcp", "tcp6", "udp", "udp6"] {
             for line in lines("/proc/net/\(table)", with: ending) where line.count > 9 {

@@ -5,6 +5,7 @@ import JSONText
 import Logging
 import Reactor
 import Synchronization
+import TextForms
 
 /// Writes each event of the log as one line.
 struct LineLogHandler: LogHandler {
@@ -56,10 +57,9 @@ struct LogLine {
 
     /// `2026-11-22T10:00:00.000Z info  joined cluster members=2`.
     var text: String {
-        let name = level.rawValue
-        let padding = String(repeating: " ", count: max(0, 5 - name.count))
+        let name = level.rawValue.leftAligned(width: 5)
         let pairs = fields.map { " \($0.key)=\(Self.word("\($0.value)"))" }
-        return "\(time) \(name)\(padding) \(PrintableText.escaping(message))" + pairs.joined()
+        return "\(time) \(name) \(PrintableText.escaping(message))" + pairs.joined()
     }
 
     /// One JSON object.
@@ -108,8 +108,7 @@ struct LogLine {
             switch scalar {
             case "\"", "\\": result += "\\\(scalar)"
             case _ where scalar.value <= 0xFFFF && PrintableText.isUnsafe(scalar):
-                let digits = String(scalar.value, radix: 16)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+                result += "\\u" + scalar.value.hexadecimal(digits: 4)
             default: result.unicodeScalars.append(scalar)
             }
         }
