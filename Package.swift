@@ -44,7 +44,7 @@ let core: [Target] = [
     module("Serf", "Wire", "JSONText", "Determinism"),
     module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
     module("Simulation", "Membership", "Serf", "Wire", "Determinism"),
-    module("HTTP1", "Determinism"),
+    module("HTTP1", "Determinism", "TextForms"),
     module("GatewayAPI", "JSONText", "TextForms"),
     module("MulticastDNS", "TextForms"),
     module("Counting"),

@@ -54,31 +54,22 @@ package enum Timestamp {
     package static func rfc3339(unixMilliseconds: Int64) -> String {
         let time = min(max(0, unixMilliseconds), latest)
         let (days, ofDay) = (time / 86_400_000, time % 86_400_000)
-        // Days since 0000-03-01, so that a leap day ends its year (proleptic Gregorian calendar).
-        let shifted = days + 719_468
-        let era = shifted / 146_097
-        let ofEra = shifted % 146_097
-        let yearOfEra = (ofEra - ofEra / 1_460 + ofEra / 36_524 - ofEra / 146_096) / 365
-        let ofYear = ofEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let marchMonth = (5 * ofYear + 2) / 153
-        let day = ofYear - (153 * marchMonth + 2) / 5 + 1
-        let month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-        let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+        let date = CivilDate(daysSince1970: days)
         // Every received message gets such a text; interpolation takes nearly three times as long.
         return String(unsafeUninitializedCapacity: 24) { text in
             var end = 0
             func append(_ number: Int64, width: Int, _ separator: Unicode.Scalar) {
                 var rest = number
-                for place in (end..<end + width).reversed() {
-                    text[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+                for index in (end..<end + width).reversed() {
+                    text[index] = UInt8(ascii: "0") + UInt8(rest % 10)
                     rest /= 10
                 }
                 text[end + width] = UInt8(ascii: separator)
                 end += width + 1
             }
-            append(year, width: 4, "-")
-            append(month, width: 2, "-")
-            append(day, width: 2, "T")
+            append(date.year, width: 4, "-")
+            append(date.month, width: 2, "-")
+            append(date.day, width: 2, "T")
             append(ofDay / 3_600_000, width: 2, ":")
             append(ofDay / 60_000 % 60, width: 2, ":")
             append(ofDay / 1_000 % 60, width: 2, ".")
@@ -95,25 +86,13 @@ package enum Timestamp {
         guard let year = number(4, "-", &rest), let month = number(2, "-", &rest),
             let day = number(2, "Tt ", &rest), let hour = number(2, ":", &rest),
             let minute = number(2, ":", &rest), let second = number(2, "", &rest),
-            year > 0, (1...12).contains(month), (1...length(of: month, year)).contains(day),
+            let date = CivilDate(year: year, month: month, day: day),
             hour < 24, minute < 60, second <= 60
         else { return nil }
         let fraction = takeFraction(&rest)
         guard let fraction, let offset = offsetMinutes(rest) else { return nil }
-        // Days since 0000-03-01, as in `rfc3339(unixMilliseconds:)`.
-        let (marchYear, march) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
-        let leapDays = marchYear / 4 - marchYear / 100 + marchYear / 400
-        let days = marchYear * 365 + leapDays + (153 * march + 2) / 5 + day - 1 - 719_468
-        let minutes = days * 1_440 + hour * 60 + minute - offset
+        let minutes = date.daysSince1970 * 1_440 + hour * 60 + minute - offset
         return (minutes * 60 + second) * 1_000 + fraction
-    }
-
-    private static func length(of month: Int64, _ year: Int64) -> Int64 {
-        switch month {
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        case 4, 6, 9, 11: 30
-        default: 31
-        }
     }
 
     /// Takes a fraction of a second, in milliseconds; 0 if there is none, `nil` for a full stop

@@ -17,7 +17,7 @@ import Testing
         "Serf": ["Wire", "JSONText", "Determinism"],
         "Messaging": ["Serf", "Wire", "Determinism", "JSONText", "DequeModule"],
         "Simulation": ["Membership", "Serf", "Wire", "Determinism"],
-        "HTTP1": ["Determinism"],
+        "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
         "MulticastDNS": ["TextForms"],
         "Counting": [],

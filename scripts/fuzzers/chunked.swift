@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism HTTP1
+// modules: TextForms Determinism HTTP1
 // properties: ChunkedProperties HTTPProperties HTTPDriver HTTPResponses BrokenProperty Choices
 // longest: 1024
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism HTTP1
+// modules: TextForms Determinism HTTP1
 // properties: ResponseProperties BrokenProperty Choices
 // longest: 2048
 
