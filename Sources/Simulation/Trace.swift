@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import TextForms
 
 /// The entries of a run: a hash to compare two runs, and, if wanted, the lines.
 ///
 /// `pingsim replay` compares and prints it.
 package struct Trace: Sendable {
-    /// FNV-1a over all entries.
+    /// A hash of all entries, like FNV-1a but by words.
     package private(set) var hash: UInt64 = 0xCBF2_9CE4_8422_2325
     package private(set) var count = 0
     /// Empty unless lines are kept.
@@ -27,7 +28,9 @@ package struct Trace: Sendable {
 
     /// The FNV-1a hash of `bytes`.
     static func digest(_ bytes: [UInt8]) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        var hash = FNVHash()
+        hash.add(bytes)
+        return hash.value
     }
 
     /// Mixes in a whole word: byte by byte would take longer than the rest of a run.

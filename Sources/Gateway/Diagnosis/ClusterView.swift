@@ -3,6 +3,7 @@
 import GatewayAPI
 import JSONText
 import Memberlist
+import TextForms
 
 /// What a member sees of its cluster, as it tells others with the method `pingd.view`
 /// (docs/lane-protocol.md §8).
@@ -38,8 +39,7 @@ struct ClusterView: Equatable, Sendable {
     static func digest(of roster: MemberSnapshot) -> String {
         var hash = FNVHash()
         for member in roster.members where member.isPresent {
-            hash.add(member.name)
-            hash.endText()
+            hash.add(terminated: member.name)
         }
         return String(hash.value, radix: 16)
     }

@@ -4,6 +4,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import TextForms
 
 /// Finds the member that owns a key by rendezvous hashing (highest random weight).
 ///
@@ -16,8 +17,7 @@ struct Ownership {
 
     init(of key: String) {
         var hash = FNVHash()
-        hash.add(key)
-        hash.endText()
+        hash.add(terminated: key)
         prefix = hash
     }
 
@@ -26,7 +26,7 @@ struct Ownership {
     /// With FNV alone, names that differ in their last byte would get scores close to each other.
     func score(_ name: String) -> UInt64 {
         var names = prefix
-        names.add(name)
+        names.add(name.utf8)
         var hash = names.value
         hash = (hash ^ hash >> 30) &* 0xBF58_476D_1CE4_E5B9
         hash = (hash ^ hash >> 27) &* 0x94D0_49BB_1331_11EB
@@ -47,20 +47,6 @@ struct Ownership {
             best = (member, score)
         }
         return (best?.member, candidates)
-    }
-}
-
-/// FNV-1a with 64 bits.
-struct FNVHash: Sendable {
-    private(set) var value: UInt64 = 0xCBF2_9CE4_8422_2325
-
-    mutating func add(_ text: String) { for byte in text.utf8 { add(byte) } }
-
-    /// Adds a zero byte, so that `ab`, `c` and `a`, `bc` differ.
-    mutating func endText() { add(0) }
-
-    private mutating func add(_ byte: UInt8) {
-        value = (value ^ UInt64(byte)) &* 0x0000_0100_0000_01B3
     }
 }
 

@@ -5,6 +5,7 @@ import GatewayAPI
 import Glibc
 import JSONText
 import Terminal
+import TextForms
 
 /// The last event that a command has dealt with, in a small file that outlives this process.
 final class EventBookmark {
@@ -104,17 +105,8 @@ extension EventBookmark {
             _ = mkdir(String(folder[..<index]), 0o700)
         }
         let name = String(label.filter { NodeContext.isName(String($0)) }.prefix(64))
-        return folder + name + "-" + String(hash(words), radix: 16) + ".json"
-    }
-
-    /// FNV-1a with 64 bits, the same in each process; a zero stands behind each word.
-    private static func hash(_ words: [String]) -> UInt64 {
-        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-        for word in words {
-            for byte in Array(word.utf8) + [0] {
-                hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3
-            }
-        }
-        return hash
+        var hash = FNVHash()
+        for word in words { hash.add(terminated: word) }
+        return folder + name + "-" + String(hash.value, radix: 16) + ".json"
     }
 }
