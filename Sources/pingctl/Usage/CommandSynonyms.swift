@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Terminal
+import TextForms
 
 /// What other programs call the commands of pingctl: serf, consul, kubectl, curl, systemctl.
 enum CommandSynonyms {
@@ -91,9 +92,7 @@ enum CommandSynonyms {
         // Comparing takes time in proportion to both lengths.
         guard word.utf8.count <= 64 else { return nil }
         if word.count > 1, let longer = known.first(where: { $0.hasPrefix(word) }) { return longer }
-        let limit = min(2, word.count / 2)
-        return known.map { (name: $0, edits: Spelling.distance(word, $0)) }
-            .filter { $0.edits <= limit }.min { $0.edits < $1.edits }?.name
+        return Spelling.nearest(to: word, among: known, atMost: min(2, word.count / 2))
     }
 
     /// For curl's way to ask: `/members`, or `http://HOST:PORT/members`.

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Terminal
+import TextForms
 
 /// One setting: its name, the value in the configuration that it sets, and what it takes.
 ///
@@ -115,9 +116,8 @@ extension Setting {
     static func nearest(to name: String, among names: [String] = all.map(\.name)) -> String? {
         guard !name.isEmpty, name.utf8.count <= 64 else { return nil }
         let plain = name.lowercased().map { $0 == "_" ? "-" : String($0) }.joined()
-        let nearest = names.map { (name: $0, distance: Spelling.distance(plain, $0)) }
-            .min { $0.distance < $1.distance }
-        if let nearest, nearest.distance <= min(2, plain.utf8.count / 2) { return nearest.name }
+        let limit = min(2, plain.utf8.count / 2)
+        if let nearest = Spelling.nearest(to: plain, among: names, atMost: limit) { return nearest }
         let words = Set(plain.split(separator: "-"))
         let longer = names.filter { words.isSubset(of: $0.split(separator: "-")) }
         return longer.count == 1 ? longer[0] : nil
