@@ -68,14 +68,14 @@ let edges: [Target] = [
     module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
     module("TLS", "COpenSSL", "Reactor"),
     module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
-    module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism"),
+    module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
     module("YAMLText", "CYAML"),
     module("Terminal", "CLinux"),
     .target(
         name: "Memberlist",
         dependencies: [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
-            "Reactor", "Counting", logging, metrics, deque,
+            "Reactor", "Counting", "TextForms", logging, metrics, deque,
         ]
     ),
     .target(

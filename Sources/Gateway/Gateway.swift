@@ -8,6 +8,7 @@ import Memberlist
 import Messaging
 import Reactor
 package import TLS
+import TextForms
 
 /// Serves the HTTP API of a running node, which `openapi.yaml` describes.
 package final class Gateway: Sendable {

@@ -4,6 +4,7 @@ import HTTP1
 import HTTPServer
 import Reactor
 package import TLS
+import TextForms
 
 /// How a gateway serves a node over HTTP.
 package struct GatewaySettings: Sendable {
@@ -75,7 +76,7 @@ extension GatewaySettings.Listen {
 extension GatewaySettings.Listen: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        case .tcp(let host, let port): HostPort.text(host: host, port: port)
         case .unix(let path): "unix:\(path)"
         case .passed(let number):
             (try? ListeningSocket.address(ofPassed: number))?.description ?? "descriptor \(number)"

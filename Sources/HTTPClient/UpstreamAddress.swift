@@ -2,6 +2,7 @@
 
 package import HTTP1
 import Reactor
+import TextForms
 
 /// The address of an upstream, which is the application beside a node (`--upstream`).
 package enum UpstreamAddress: Hashable, Sendable {
@@ -33,6 +34,7 @@ package enum UpstreamAddress: Hashable, Sendable {
         self = isSecure ? .tls(host: host, port: port ?? 443) : .tcp(host: host, port: port ?? 80)
     }
 
+    /// Splits at the first colon after the host, unlike `HostPort`: the error quotes all the rest.
     private static func split(
         _ authority: Substring
     ) throws(UpstreamAddressError) -> (String, UInt16?) {
@@ -52,30 +54,20 @@ package enum UpstreamAddress: Hashable, Sendable {
                 host = authority[..<colon]
                 port = authority[authority.index(after: colon)...]
             }
-            guard !host.isEmpty, host.utf8.count <= 253, host.utf8.allSatisfy(isNameByte) else {
-                throw .notAnAddress
-            }
+            guard HostName.isValid(String(host)) else { throw .notAnAddress }
         }
         guard let port else { return (String(host), nil) }
-        guard port.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let number = UInt16(port),
-            number > 0
-        else { throw .port(String(port)) }
-        return (String(host), number)
-    }
-
-    private static func isNameByte(_ byte: UInt8) -> Bool {
-        switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
-        default: "-._".utf8.contains(byte)
+        guard let number = HostPort.portNumber(String(port)), number > 0 else {
+            throw .port(String(port))
         }
+        return (String(host), number)
     }
 
     /// The `Host` of requests that have none.
     package var authority: String {
         guard let server else { return "localhost" }
-        let name = server.host.contains(":") ? "[\(server.host)]" : server.host
         let usualPort: UInt16 = isSecure ? 443 : 80
-        return server.port == usualPort ? name : "\(name):\(server.port)"
+        return HostPort.text(host: server.host, port: server.port == usualPort ? nil : server.port)
     }
 
     /// Whether the upstream speaks TLS.
@@ -103,8 +95,7 @@ extension UpstreamAddress: CustomStringConvertible {
     package var description: String {
         switch self {
         case .tcp(let host, let port), .tls(let host, let port):
-            (isSecure ? "https://" : "http://")
-                + (host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)")
+            (isSecure ? "https://" : "http://") + HostPort.text(host: host, port: port)
         case .unix(let path): "unix:\(path)"
         }
     }
@@ -207,7 +198,7 @@ package enum UpstreamError: Error, Hashable, Sendable {
             "The method or the path of the request is invalid, so it was not "
                 + "sent to the application."
         case .overloaded: "Too many requests to the application are in progress."
-        case .unreachable(let words): "The application cannot be reached: \(words)."
+        case .unreachable(let reason): "The application cannot be reached: \(reason)."
         case .connectTimeout: "The application did not accept a connection in time."
         case .closed: "The application closed the connection before its response was complete."
         case .headTimeout: "The application did not begin its response in time."

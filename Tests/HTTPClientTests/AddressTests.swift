@@ -38,6 +38,7 @@ import Testing
         ("http://host:0", .port("0")),
         ("http://host:65536", .port("65536")),
         ("http://host:+1", .port("+1")),
+        ("http://host:1:2", .port("1:2")),
         ("unix:app.sock", .pathNotAbsolute),
         ("unix:/" + String(repeating: "x", count: 107), .pathTooLong(bytes: 108)),
     ])

@@ -4,6 +4,7 @@ import CapturedVectors
 import Reactor
 import TestSupport
 import Testing
+import TextForms
 import Wire
 
 @testable import Memberlist
@@ -40,7 +41,7 @@ private struct AddressVectors: Decodable {
         let vectors = AddressVectors.all.hostPort
         #expect(!vectors.isEmpty)
         for vector in vectors {
-            let found = JoinAddress.portSeparator(in: Substring(vector.input)) != nil
+            let found = HostPort(typed: vector.input[...]).port != nil
             #expect(found == vector.hasPort, "\(vector.input)")
             guard let address = try? JoinAddress(vector.input, defaultPort: 8_301) else {
                 #expect(vector.input.isEmpty || vector.input.hasPrefix(":"))
@@ -49,6 +50,11 @@ private struct AddressVectors: Decodable {
             let host = address.host.contains(":") ? "[\(address.host)]" : address.host
             #expect("\(host):\(address.port)" == vector.ensurePort8301)
         }
+    }
+
+    @Test func `an unclosed bracket is followed by no port`() throws {
+        let address = try JoinAddress("[a:1", defaultPort: 2)
+        #expect(address.host == "a:1" && address.port == 2)
     }
 
     @Test func `an IP literal is taken apart as memberlist does`() throws {

@@ -27,11 +27,11 @@ import Testing
         "Memberlist": [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
             "Reactor", "Logging", "Metrics", "CoreMetrics", "Counting", "DequeModule", "Glibc",
-            "FoundationEssentials",
+            "FoundationEssentials", "TextForms",
         ],
         "TLS": ["COpenSSL", "Reactor", "Glibc"],
         "HTTPServer": ["HTTP1", "Reactor", "TLS", "Counting", "Determinism", "Logging", "Glibc"],
-        "HTTPClient": ["HTTP1", "Reactor", "TLS", "Determinism"],
+        "HTTPClient": ["HTTP1", "Reactor", "TLS", "Determinism", "TextForms"],
         "Gateway": [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",

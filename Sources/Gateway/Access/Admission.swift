@@ -4,6 +4,7 @@ import HTTP1
 import HTTPServer
 import Reactor
 import Synchronization
+import TextForms
 
 /// Decides from the head of a request whether its client may make it.
 ///
@@ -110,7 +111,8 @@ final class AccessPolicy: Sendable {
         switch applications {
         case .none: false
         case .only: true
-        case .atHost(let name): host.map { HostName.canonical(HostName.split($0).host) } == name
+        case .atHost(let name):
+            host.map { HostName.canonical(HostPort(authority: $0).host) } == name
         }
     }
 
@@ -167,8 +169,14 @@ final class AccessPolicy: Sendable {
 
     private func isOurs(_ authority: String) -> Bool {
         guard let names else { return true }
-        let host = HostName.split(authority).host
-        return HostName.isAddress(host) || names.contains(HostName.canonical(host))
+        let host = HostPort(authority: authority).host
+        return Self.isAddress(host) || names.contains(HostName.canonical(host))
+    }
+
+    /// Whether the host is an IP address: dotted IPv4, or anything in brackets.
+    private static func isAddress(_ host: String) -> Bool {
+        if host.hasPrefix("["), host.hasSuffix("]") { return true }
+        return !host.contains(":") && SocketAddress(literal: host, port: 0) != nil
     }
 
     /// Whether the page came from the host and port of this request (RFC 6454 §5).
@@ -177,8 +185,8 @@ final class AccessPolicy: Sendable {
             let scheme = ["http", "https"].first(where: { origin.hasPrefix($0 + "://") })
         else { return false }
         let defaultPort = scheme == "http" ? "80" : "443"
-        let page = HostName.split(origin.dropFirst(scheme.utf8.count + 3))
-        let here = HostName.split(host)
+        let page = HostPort(authority: origin.dropFirst(scheme.utf8.count + 3))
+        let here = HostPort(authority: host)
         return HostName.canonical(page.host) == HostName.canonical(here.host)
             && page.port ?? defaultPort == here.port ?? defaultPort
     }

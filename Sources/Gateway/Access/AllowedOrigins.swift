@@ -3,6 +3,7 @@
 import HTTP1
 import HTTPServer
 import Reactor
+import TextForms
 
 /// The pages that may use the API besides the node's own, by the CORS protocol (Fetch §3.2).
 ///
@@ -73,7 +74,8 @@ package struct WebOrigin: Hashable, Sendable, CustomStringConvertible {
             return nil
         }
         let authority = text.dropFirst(scheme.utf8.count + 3)
-        let (host, port) = HostName.split(authority)
+        let parts = HostPort(authority: authority)
+        let (host, port) = (parts.host, parts.port)
         guard Self.isHost(host), !authority.hasSuffix(":") else { return nil }
         var origin = "\(scheme)://\(host)"
         if let port {

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Memberlist
+import TextForms
 
 /// Why a member is in trouble, and what to do, in words.
 struct Diagnosis: Equatable, Sendable {
@@ -47,7 +48,7 @@ struct Diagnosis: Equatable, Sendable {
         init(member: String, address: String) {
             self.member = member
             self.address = address
-            let parts = HostName.split(address)
+            let parts = HostPort(authority: address)
             host = parts.host
             port = parts.port.map { "port \($0)" } ?? "its port"
         }
@@ -122,7 +123,7 @@ extension MemberCause {
                 + "\(winner) as \(member)."
         case .wrongAddress:
             let source = observations.compactMap(\.otherSource).last
-            let example = source.map { ", such as \(HostName.split($0).host)" } ?? ""
+            let example = source.map { ", such as \(HostPort(authority: $0).host)" } ?? ""
             return "Start \(member) with --advertise and an address that all members can "
                 + "reach\(example)."
         case .selfImpaired: return "Check the CPU time and the memory of this machine."

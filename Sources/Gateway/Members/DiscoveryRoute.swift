@@ -4,6 +4,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import TextForms
 
 /// `GET /sd/prometheus`: members as Prometheus's `http_sd_config` reads them, one group of one
 /// target for each.
@@ -31,7 +32,7 @@ struct DiscoveryRoute: Sendable {
             let metadata = MemberMetadata(member.metadata)
             let isSelf = snapshot.isLocal(member)
             let target =
-                query.port.map { "\(HostName.split(member.address).host):\($0)" }
+                query.port.map { "\(HostPort(authority: member.address).host):\($0)" }
                 ?? writer.http(of: member, isSelf: isSelf, metadata)
             guard let target, !target.hasPrefix("unix:") else { continue }
             json.openObject()

@@ -6,6 +6,7 @@ import HTTPServer
 import JSONText
 import Memberlist
 import Synchronization
+import TextForms
 
 /// `GET /members` and `GET /members/{name}`: the cluster as this node sees it.
 ///
@@ -257,9 +258,11 @@ struct MemberWriter {
     /// Puts the advertised host in the place of a wildcard, which no client can connect to.
     private func localHTTP(of member: Member) -> String? {
         guard let localHTTP else { return nil }
-        let (host, port) = HostName.split(localHTTP)
-        guard let port, host == "0.0.0.0" || host == "[::]" else { return localHTTP }
-        return HostName.split(member.address).host + ":" + port
+        let parts = HostPort(authority: localHTTP)
+        guard let port = parts.port, parts.host == "0.0.0.0" || parts.host == "[::]" else {
+            return localHTTP
+        }
+        return HostPort(authority: member.address).host + ":" + port
     }
 }
 

@@ -4,6 +4,7 @@ import JSONText
 import Messaging
 import Reactor
 import Serf
+import TextForms
 
 /// A member's metadata, when it is a JSON object, or the tags of a member of a Serf cluster.
 struct MemberMetadata {
@@ -209,9 +210,11 @@ package struct NodeAdvertisement: Equatable, Sendable {
 
     private static func reachable(_ listener: String, _ advertised: String?) -> String? {
         guard !listener.hasPrefix("unix:") else { return nil }
-        let (host, port) = HostName.split(listener)
-        guard let port, port != "0", let address = address(of: host) else { return nil }
-        let gossip = advertised.map { HostName.split($0).host }
+        let parts = HostPort(authority: listener)
+        guard let port = parts.port, port != "0", let address = address(of: parts.host) else {
+            return nil
+        }
+        let gossip = advertised.map { HostPort(authority: $0).host }
         if address.isWildcard { return gossip.map { "\($0):\(port)" } }
         guard address.isLoopback else { return listener }
         guard let gossip, self.address(of: gossip)?.isLoopback == true else { return nil }

@@ -2,6 +2,7 @@
 
 import HTTPServer
 import Memberlist
+import TextForms
 
 /// Where clients reach the applications beside members (`--proxy-listen`).
 ///

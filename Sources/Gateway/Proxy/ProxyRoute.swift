@@ -5,6 +5,7 @@ import HTTPServer
 import Memberlist
 import Messaging
 import Synchronization
+import TextForms
 
 /// `/proxy/{member}/{path}`: relays any request to the application beside a member.
 struct ProxyRoute: Sendable {
@@ -80,7 +81,7 @@ struct ProxyRoute: Sendable {
         switch scope {
         case .all: return
         case .host(let name):
-            let host = HostName.split(request.fields["Host"] ?? "").host
+            let host = HostPort(authority: request.fields["Host"] ?? "").host
             guard HostName.canonical(host) == name else { throw .proxyElsewhere(name) }
         case .elsewhere(let address): throw .proxyElsewhere(address)
         }

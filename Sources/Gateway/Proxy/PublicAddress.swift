@@ -161,8 +161,8 @@ struct WebAddress: Equatable {
 
     /// Whether this is the host and port `other`; a missing port is that of the scheme.
     func isAt(_ other: String) -> Bool {
-        let own = HostName.split(authority)
-        let wanted = HostName.split(other)
+        let own = HostPort(authority: authority)
+        let wanted = HostPort(authority: other)
         guard !own.host.isEmpty, HostName.canonical(own.host) == HostName.canonical(wanted.host)
         else { return false }
         let usual = isSecure == true ? "443" : "80"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Reactor
+import TextForms
 
 /// An address of a join list: `[name/]host[:port]` (protocol §15.2).
 struct JoinAddress: Hashable, Sendable {
@@ -20,35 +21,16 @@ struct JoinAddress: Hashable, Sendable {
             name = nil
         }
         guard !rest.contains("/") else { throw .secondSlash(text) }
-        guard let colon = Self.portSeparator(in: rest) else {
-            host = Self.stripBrackets(rest)
-            port = defaultPort
-            guard !host.isEmpty else { throw .emptyHost(text) }
-            return
+        let parts = HostPort(typed: rest)
+        // For memberlist, all that follows an unclosed bracket is the host.
+        let isUnclosed = rest.hasPrefix("[") && !rest.contains("]")
+        if let digits = parts.port, !isUnclosed {
+            guard let port = HostPort.portNumber(digits) else { throw .invalidPort(text) }
+            (host, self.port) = (Self.stripBrackets(parts.host[...]), port)
+        } else {
+            (host, port) = (Self.stripBrackets(rest), defaultPort)
         }
-        let digits = rest[rest.index(after: colon)...]
-        guard !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
-            let port = UInt16(digits)
-        else { throw .invalidPort(text) }
-        self.port = port
-        host = Self.stripBrackets(rest[..<colon])
         guard !host.isEmpty else { throw .emptyHost(text) }
-    }
-
-    /// Finds the colon before the port: after the bracket if `text` starts with one, otherwise the
-    /// only colon.
-    ///
-    /// A literal with several colons is IPv6 without a port.
-    static func portSeparator(in text: Substring) -> Substring.Index? {
-        if text.hasPrefix("[") {
-            guard let bracket = text.lastIndex(of: "]") else { return nil }
-            let next = text.index(after: bracket)
-            return next < text.endIndex && text[next] == ":" ? next : nil
-        }
-        guard let colon = text.firstIndex(of: ":"), text.lastIndex(of: ":") == colon else {
-            return nil
-        }
-        return colon
     }
 
     private static func stripBrackets(_ text: Substring) -> String {

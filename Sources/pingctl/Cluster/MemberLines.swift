@@ -39,13 +39,12 @@ struct MemberLines: Equatable {
 
         /// `nil` if the member has no such tag, or does not tell.
         func value(of member: MemberBody) -> String? {
-            let colon = member.address.utf8.lastIndex(of: UInt8(ascii: ":"))
-            let host = member.address[..<(colon ?? member.address.endIndex)]
+            let address = HostPort(authority: member.address)
             switch self {
             case .name: return member.name
-            case .host: return String(host)
-            case .ip: return String(host.drop { $0 == "[" }.prefix { $0 != "]" })
-            case .port: return colon.map { String(member.address[$0...].dropFirst()) }
+            case .host: return address.host
+            case .ip: return String(address.host.drop { $0 == "[" }.prefix { $0 != "]" })
+            case .port: return address.port
             case .address: return member.address
             case .state: return member.state
             case .http: return member.http

@@ -33,7 +33,8 @@ struct AddressText: Equatable, Sendable {
         let text = given[...].trimmed
         guard !text.isEmpty else { throw .empty }
         guard !text.contains("://") else { throw .notAnAddress(url: text, like: standard) }
-        let (host, port) = Self.isPort(text[...]) ? ("", text[...]) : Self.split(text[...])
+        let parts = HostPort(typed: Self.isPort(text) ? ":\(text)" : text[...])
+        let (host, port) = (parts.host, parts.port)
         guard host.hasPrefix("[") || !host.contains(":") else {
             throw SettingError(
                 "\(text.quoted) is ambiguous; put the IPv6 address in brackets, like [::1]:7946"
@@ -76,25 +77,13 @@ struct AddressText: Equatable, Sendable {
     /// Whether this means every interface.
     var isUnspecified: Bool { address == "0.0.0.0" || address == "::" }
 
-    /// Splits at the colon before the port; an IPv6 address without brackets has no port.
-    static func split(_ text: Substring) -> (host: Substring, port: Substring?) {
-        if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
-            let rest = text[text.index(after: end)...]
-            return rest.hasPrefix(":") ? (text[...end], rest.dropFirst()) : (text, nil)
-        }
-        guard let colon = text.firstIndex(of: ":"), text.lastIndex(of: ":") == colon else {
-            return (text, nil)
-        }
-        return (text[..<colon], text[text.index(after: colon)...])
-    }
-
     /// The IP literal without brackets; `nil` if `host` is not one.
     ///
     /// IPv6 may have an interface, like `fe80::1%eth0`: a link-local address needs it.
-    private static func literal(_ host: Substring) -> String? {
+    private static func literal(_ host: String) -> String? {
         var bytes = in6_addr()
         guard host.hasPrefix("["), host.hasSuffix("]") else {
-            return inet_pton(AF_INET, String(host), &bytes) == 1 ? String(host) : nil
+            return inet_pton(AF_INET, host, &bytes) == 1 ? host : nil
         }
         let literal = host.dropFirst().dropLast()
         let parts = literal.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
@@ -103,21 +92,19 @@ struct AddressText: Equatable, Sendable {
         return String(literal)
     }
 
-    static func port(_ digits: Substring) throws(SettingError) -> UInt16 {
-        guard isPort(digits), let port = UInt16(digits) else { throw .notAPort(digits) }
+    static func port(_ digits: String) throws(SettingError) -> UInt16 {
+        guard let port = HostPort.portNumber(digits) else { throw .notAPort(digits) }
         return port
     }
 
     /// Whether a text has only digits, so that it can be nothing but a port.
-    static func isPort(_ text: Substring) -> Bool {
+    static func isPort(_ text: String) -> Bool {
         !text.isEmpty && text.utf8.allSatisfy { 0x30...0x39 ~= $0 }
     }
 }
 
 extension AddressText: CustomStringConvertible {
-    var description: String {
-        address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)"
-    }
+    var description: String { HostPort.text(host: address, port: port) }
 }
 
 /// The address on which the HTTP API listens.
@@ -223,7 +210,8 @@ enum JoinText {
         guard text.utf8.count <= limitBytes else { throw .tooLong(text, limit: limitBytes) }
         guard !text.contains("://") else { throw .notAnAddress(url: text, like: .gossip) }
         let slash = text.firstIndex(of: "/")
-        let (host, port) = AddressText.split(slash.map { text[$0...].dropFirst() } ?? text[...])
+        let parts = HostPort(typed: slash.map { text[$0...].dropFirst() } ?? text[...])
+        let (host, port) = (parts.host, parts.port)
         let isPrintable = !text.unicodeScalars.contains { $0 == " " || PrintableText.isUnsafe($0) }
         // The resolver would take a port alone for an address: 7946 for 0.0.31.10.
         guard isPrintable, slash != text.startIndex, !host.isEmpty, !host.hasPrefix("[]"),
