@@ -70,7 +70,7 @@ let edges: [Target] = [
     module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
     module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
     module("YAMLText", "CYAML"),
-    module("Terminal", "CLinux"),
+    module("Terminal", "CLinux", "TextForms"),
     .target(
         name: "Memberlist",
         dependencies: [

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import TextForms
 
 /// Reads small files whole.
 package enum InputFile {
@@ -83,13 +84,30 @@ package enum OutputFile {
             }
         }
     }
+
+    /// The folder of a path with its last slash, and the name in it.
+    package static func split(_ path: String) -> (folder: String, name: String) {
+        let parts = path.parts(separatedBy: "/")
+        let folder = parts.count == 1 ? "." : parts.dropLast().joined(separator: "/")
+        return (folder + "/", parts[parts.count - 1])
+    }
+
+    /// Writes the folder of `path` to the disk, so that a power cut cannot lose a new name.
+    ///
+    /// A failure is ignored, because the file already has its name.
+    package static func syncFolder(of path: String) {
+        let descriptor = open(split(path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard descriptor >= 0 else { return }
+        fsync(descriptor)
+        close(descriptor)
+    }
 }
 
-/// The system's words for an error number, as messages of pingd and pingctl quote them.
+/// The system's message for an error number, as messages of pingd and pingctl quote them.
 package enum SystemText {
     /// Returns the text of strerror(3), which begins in lower case, for use within a sentence.
     package static func of(_ errno: Int32) -> String {
-        let words = String(cString: strerror(errno))
-        return words.prefix(1).lowercased() + words.dropFirst()
+        let message = String(cString: strerror(errno))
+        return message.prefix(1).lowercased() + message.dropFirst()
     }
 }

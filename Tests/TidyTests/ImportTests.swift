@@ -39,7 +39,7 @@ import Testing
             "Counting", "Glibc", "TextForms",
         ],
         "YAMLText": ["CYAML"],
-        "Terminal": ["CLinux", "Glibc"],
+        "Terminal": ["CLinux", "Glibc", "TextForms"],
         "pingd": [
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "ArgumentParser",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import Terminal
 
 /// Remembers that a file has changed and its command has not succeeded since, over a restart too.
 ///
@@ -11,7 +12,7 @@ struct OwedCommand {
     private let note: String
 
     init(for path: String) {
-        let (folder, name) = DraftFile.split(path)
+        let (folder, name) = OutputFile.split(path)
         self.folder = folder
         note = folder + "." + name + ".pending"
     }
@@ -25,7 +26,7 @@ struct OwedCommand {
         let descriptor = open(note, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw .unwritableFile(path: note, errno: errno) }
         close(descriptor)
-        DraftFile.syncFolder(of: note)
+        OutputFile.syncFolder(of: note)
     }
 
     /// Removes the note; if a crash brings it back, the command runs once more.

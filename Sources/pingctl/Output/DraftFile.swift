@@ -2,7 +2,6 @@
 
 import Glibc
 import Terminal
-import TextForms
 
 /// A file that appears under its name when it is complete; until then it lies beside it as `.part`.
 ///
@@ -52,24 +51,10 @@ final class DraftFile {
             let count = readlink(target, &text, Int(PATH_MAX))
             guard count > 0 else { return target }
             let next = String(decoding: text[..<count].map(UInt8.init(bitPattern:)), as: UTF8.self)
-            target = next.utf8.first == UInt8(ascii: "/") ? next : split(target).folder + next
+            target =
+                next.utf8.first == UInt8(ascii: "/") ? next : OutputFile.split(target).folder + next
         }
         throw .unwritableFile(path: path, errno: ELOOP)
-    }
-
-    /// The folder of a path with its last slash, and the name in it.
-    static func split(_ path: String) -> (folder: String, name: String) {
-        let parts = path.parts(separatedBy: "/")
-        let folder = parts.count == 1 ? "." : parts.dropLast().joined(separator: "/")
-        return (folder + "/", parts[parts.count - 1])
-    }
-
-    /// Writes the names of the folder of `path` to the disk.
-    static func syncFolder(of path: String) {
-        let number = open(split(path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard number >= 0 else { return }
-        fsync(number)
-        close(number)
     }
 
     /// Opens an empty draft, and waits while another process writes it.
@@ -110,7 +95,7 @@ final class DraftFile {
             return try copyIntoMount()
         }
         isRenamed = true
-        Self.syncFolder(of: path)
+        OutputFile.syncFolder(of: path)
     }
 
     private func copyIntoMount() throws(PingctlError) {

@@ -103,7 +103,6 @@ extension KeyringFile {
         _ path: String,
         with bytes: [UInt8]
     ) throws(WriteFailure) {
-        let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "./"
         let temporary = "\(path).\(getpid()).new"
         // A crashed process with the same number may have left its file behind.
         unlink(temporary)
@@ -114,12 +113,7 @@ extension KeyringFile {
             unlink(temporary)
             throw error
         }
-        // Without this the new name could be lost with the power. If the directory cannot be
-        // synced, the file is still the new one.
-        let parent = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard parent >= 0 else { return }
-        fsync(parent)
-        close(parent)
+        OutputFile.syncFolder(of: path)
     }
 
     private static func create(_ path: String, _ bytes: [UInt8]) throws(WriteFailure) {
