@@ -272,6 +272,6 @@ enum KeyFile {
     static func generated(bytes count: Int) -> String {
         var random = SystemRandomNumberGenerator()
         let bytes = (0..<count).map { _ in UInt8.random(in: .min ... .max, using: &random) }
-        return Data(bytes).base64EncodedString()
+        return Base64.encode(bytes)
     }
 }

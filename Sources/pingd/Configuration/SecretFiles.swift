@@ -89,7 +89,7 @@ extension KeyringFile {
 
     /// Writes one key a line, as `read(path:)` accepts it.
     static func text(_ keys: [[UInt8]]) -> [UInt8] {
-        let lines = keys.map { "  \"\(Data($0).base64EncodedString())\"" }
+        let lines = keys.map { "  \"\(Base64.encode($0))\"" }
         return Array("[\n\(lines.joined(separator: ",\n"))\n]\n".utf8)
     }
 
@@ -131,6 +131,7 @@ enum KeyText {
 
     /// Reads a key; files and variables often have a line end behind it.
     static func key(_ text: String) throws(SettingError) -> [UInt8] {
+        // `Base64` would refuse a key whose last digit has spare bits set, which Serf accepts.
         guard let data = Data(base64Encoded: text[...].trimmed) else {
             throw SettingError("is not base64; make a key with: head -c 32 /dev/urandom | base64")
         }
