@@ -39,8 +39,8 @@ package struct SerfParticipant: Sendable {
     var runningQueries: [QueryKey: RunningQuery] = [:]
     var pendingAnswers: [QueryKey: PendingAnswer] = [:]
     var responsesOnHold: [HeldResponse] = []
-    var relayAllowance = RelayAllowance()
-    var filterAllowance = FilterAllowance()
+    var relayAllowance = Allowance(perSecond: SerfLimits.relays)
+    var filterAllowance = Allowance(perSecond: SerfLimits.filterWorkPerSecond)
     /// The coordinates of this node and of those that it has probed.
     package internal(set) var coordinates: CoordinateTable
     var nextReap: Instant

@@ -31,7 +31,10 @@ extension SerfParticipant {
         guard !filters.isEmpty else { return true }
         guard filters.count <= SerfLimits.filters else { return false }
         let (name, tags) = (name, table[name]?.tags ?? [:])
-        return try filterAllowance.grant(bytes: bytes, at: now) { (budget) throws(DropReason) in
+        // A query's own units suffice for an ordinary filter. So a flood of expensive queries
+        // neither occupies the node nor silences it for ordinary ones.
+        let own = bytes * SerfLimits.filterWorkPerByte
+        return try filterAllowance.grant(own: own, at: now) { (budget) throws(DropReason) in
             for encoded in filters {
                 guard let filter = QueryFilter(encoded),
                     try CompiledFilter(filter, within: &budget).matches(name, tags, within: &budget)
@@ -205,17 +208,4 @@ struct HeldResponse: Equatable, Sendable {
     let message: [UInt8]
     let endpoint: Endpoint
     let deadline: Instant
-}
-
-/// Limits the relays of each second.
-struct RelayAllowance: Equatable, Sendable {
-    private var second: Int64 = .min
-    private var taken = 0
-
-    mutating func take(at now: Instant) -> Bool {
-        let present = now.nanoseconds / 1_000_000_000
-        if present != second { (second, taken) = (present, 0) }
-        taken += 1
-        return taken <= SerfLimits.relays
-    }
 }

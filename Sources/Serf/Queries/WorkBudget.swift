@@ -17,25 +17,36 @@ struct WorkBudget: Equatable, Sendable {
     }
 }
 
-/// Shares out the work for the filters of received queries.
-///
-/// Each query has units of its own, in proportion to its bytes, which suffice for an ordinary
-/// filter. It takes the rest from a reserve that all queries of a second share. So a flood of
-/// expensive queries neither occupies the node nor silences it for ordinary ones.
-struct FilterAllowance: Equatable, Sendable {
+/// Units that are renewed each second; what is left of a second is lost.
+struct Allowance: Equatable, Sendable {
+    private let perSecond: Int
     private var second: Int64 = .min
-    private var reserve = 0
+    private var remaining = 0
 
-    /// Runs `work` with the budget for a query of that size.
+    init(perSecond: Int) { self.perSecond = perSecond }
+
+    /// Takes one unit; `false` if this second's units are spent.
+    mutating func take(at now: Instant) -> Bool {
+        renew(at: now)
+        guard remaining > 0 else { return false }
+        remaining -= 1
+        return true
+    }
+
+    /// Runs `work` with `own` units, and after those with the rest of this second's units.
     mutating func grant(
-        bytes: Int,
+        own: Int,
         at now: Instant,
         to work: (inout WorkBudget) throws(DropReason) -> Bool
     ) throws(DropReason) -> Bool {
-        let present = now.nanoseconds / 1_000_000_000
-        if present != second { (second, reserve) = (present, SerfLimits.filterWorkPerSecond) }
-        var budget = WorkBudget(bytes * SerfLimits.filterWorkPerByte + reserve)
-        defer { reserve = min(reserve, budget.remaining) }
+        renew(at: now)
+        var budget = WorkBudget(own + remaining)
+        defer { remaining = min(remaining, budget.remaining) }
         return try work(&budget)
+    }
+
+    private mutating func renew(at now: Instant) {
+        let present = now.nanoseconds / 1_000_000_000
+        if present != second { (second, remaining) = (present, perSecond) }
     }
 }
