@@ -43,7 +43,7 @@ let core: [Target] = [
     module("Membership", "Wire", "Determinism"),
     module("Serf", "Wire", "JSONText", "Determinism"),
     module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
-    module("Simulation", "Membership", "Serf", "Wire", "Determinism", "TextForms"),
+    module("Simulation", "Membership", "Serf", "Wire", "Determinism", "TextForms", heap),
     module("HTTP1", "Determinism", "TextForms"),
     module("GatewayAPI", "JSONText", "TextForms"),
     module("MulticastDNS", "TextForms"),

@@ -1,69 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import HeapModule
 import Membership
 
 /// Future events, the earliest first; events at the same time in order of insertion.
 ///
-/// A binary heap of times, so that an event in a cluster of thousands costs a logarithm. The heap
-/// holds the places of the events, which do not move.
+/// The heap holds only the indices of the events, so that the events do not move.
 struct EventQueue {
-    private struct Entry {
+    private struct Entry: Comparable {
         let at: Instant
         let number: UInt64
-        let place: Int
+        let index: Int
 
-        func precedes(_ other: Entry) -> Bool {
-            at.nanoseconds == other.at.nanoseconds
-                ? number < other.number : at.nanoseconds < other.at.nanoseconds
+        static func < (one: Entry, other: Entry) -> Bool {
+            one.at.nanoseconds == other.at.nanoseconds
+                ? one.number < other.number : one.at.nanoseconds < other.at.nanoseconds
         }
     }
 
-    private var entries: [Entry] = []
+    private var entries = Heap<Entry>()
     private var events: [Event?] = []
-    private var freePlaces: [Int] = []
+    private var freeIndices: [Int] = []
     private var insertions: UInt64 = 0
 
     var count: Int { entries.count }
 
     mutating func push(_ event: Event, at: Instant) {
         insertions += 1
-        let place = freePlaces.popLast() ?? events.count
-        if place == events.count { events.append(event) } else { events[place] = event }
-        let entry = Entry(at: at, number: insertions, place: place)
-        var hole = entries.count
-        entries.append(entry)
-        while hole > 0 {
-            let parent = (hole - 1) / 2
-            guard entry.precedes(entries[parent]) else { break }
-            entries[hole] = entries[parent]
-            hole = parent
-        }
-        entries[hole] = entry
+        let index = freeIndices.popLast() ?? events.count
+        if index == events.count { events.append(event) } else { events[index] = event }
+        entries.insert(Entry(at: at, number: insertions, index: index))
     }
 
     /// Removes the earliest event, if it is due by `latest`.
     mutating func pop(by latest: Instant) -> (at: Instant, event: Event)? {
-        guard let first = entries.first, first.at <= latest, let event = events[first.place] else {
+        guard let first = entries.min, first.at <= latest, let event = events[first.index] else {
             return nil
         }
-        events[first.place] = nil
-        freePlaces.append(first.place)
-        let last = entries.removeLast()
-        if !entries.isEmpty { fillTop(with: last) }
+        entries.removeMin()
+        events[first.index] = nil
+        freeIndices.append(first.index)
         return (first.at, event)
-    }
-
-    private mutating func fillTop(with entry: Entry) {
-        var hole = 0
-        while 2 * hole + 1 < entries.count {
-            var child = 2 * hole + 1
-            if child + 1 < entries.count, entries[child + 1].precedes(entries[child]) { child += 1 }
-            guard entries[child].precedes(entry) else { break }
-            entries[hole] = entries[child]
-            hole = child
-        }
-        entries[hole] = entry
     }
 }
 

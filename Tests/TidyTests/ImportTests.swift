@@ -16,7 +16,7 @@ import Testing
         "Membership": ["Wire", "Determinism"],
         "Serf": ["Wire", "JSONText", "Determinism"],
         "Messaging": ["Serf", "Wire", "Determinism", "JSONText", "DequeModule"],
-        "Simulation": ["Membership", "Serf", "Wire", "Determinism", "TextForms"],
+        "Simulation": ["Membership", "Serf", "Wire", "Determinism", "TextForms", "HeapModule"],
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
         "MulticastDNS": ["TextForms"],
