@@ -37,12 +37,13 @@ func tests(_ name: String, _ uses: Target.Dependency..., data: [String] = []) ->
 let core: [Target] = [
     module("Determinism"),
     module("TextForms"),
+    module("BoundedCollections", deque),
     module("JSONText"),
     module("Wire"),
     module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
     module("Membership", "Wire", "Determinism"),
     module("Serf", "Wire", "JSONText", "Determinism"),
-    module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
+    module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),
     module("Simulation", "Membership", "Serf", "Wire", "Determinism", "TextForms", heap),
     module("HTTP1", "Determinism", "TextForms"),
     module("GatewayAPI", "JSONText", "TextForms"),
@@ -83,7 +84,7 @@ let edges: [Target] = [
         dependencies: [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", "Counting", "TextForms", logging, deque,
+            "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging, deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -129,6 +130,7 @@ let testing: [Target] = [
 
     tests("Determinism"),
     tests("TextForms", "TextForms"),
+    tests("BoundedCollections", "BoundedCollections"),
     tests("JSONText", "JSONText"),
     tests("Wire", "Wire", "CapturedVectors"),
     tests("WireSecurity", "WireSecurity", "CapturedVectors"),

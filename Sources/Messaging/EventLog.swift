@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BoundedCollections
+import DequeModule
+
 /// The latest events, rendered once for all readers and numbered without gaps.
 ///
 /// A reader keeps only its place: the number of the last event that it has read or skipped.
 ///
 /// `GET /events` reads from it.
 package struct EventLog: Equatable, Sendable {
-    private struct Entry: Equatable, Sendable {
+    private struct Entry: Equatable, Sendable, Sized {
         let types: EventTypes
         let frame: [UInt8]
+
+        var size: Int { frame.count }
     }
 
     /// The result of a read.
@@ -20,28 +25,35 @@ package struct EventLog: Equatable, Sendable {
         case lost(EventGap)
     }
 
-    private var entries: NumberedRing<Entry>
+    /// The number of the very first event.
+    private let first: UInt64
+    private var entries: BoundedQueue<Entry>
 
     /// Creates an empty log, whose first event gets the number `first`, at least 1.
+    ///
+    /// A node takes `first` from the clock, so that its numbers are higher after a restart, and a
+    /// reader that resumes neither goes back nor waits.
     package init(limits: EventLogLimits = EventLogLimits(), first: UInt64) {
-        entries = NumberedRing(count: limits.events, bytes: limits.bytes, first: first)
+        self.first = max(1, first)
+        entries = BoundedQueue(countLimit: limits.events, byteLimit: limits.bytes)
     }
 
-    package var count: Int { entries.count }
+    package var count: Int { entries.elements.count }
     /// Bytes of all frames.
     package var bytes: Int { entries.bytes }
     /// The number of the next event.
-    package var next: UInt64 { entries.next }
+    package var next: UInt64 { oldest + UInt64(count) }
     /// How many events were dropped for newer ones.
     package var dropped: UInt64 { entries.dropped }
 
-    private var oldest: UInt64 { entries.oldest }
+    /// The number of the oldest event that is kept; `next` if the log is empty.
+    private var oldest: UInt64 { first + dropped }
 
     /// Appends an event; every reader gets the bytes of `frame`.
     package mutating func append(_ type: EventType, frame: [UInt8]) {
         // A gap in the log stands for user events that never came, so their readers get it.
         let types = type == .gap ? [EventTypes(.gap), EventTypes(.userEvent)] : EventTypes(type)
-        entries.append(Entry(types: types, frame: frame), size: frame.count)
+        entries.append(Entry(types: types, frame: frame))
     }
 
     /// Returns the place of a new reader.
@@ -55,10 +67,10 @@ package struct EventLog: Equatable, Sendable {
         guard after <= newest else {
             return (newest, EventGap(reason: .unknownNumber, missing: nil, place: newest))
         }
-        let seen = after == 0 ? entries.first - 1 : after
+        let seen = after == 0 ? first - 1 : after
         guard seen < oldest - 1 else { return (seen, nil) }
         let gap = EventGap(
-            reason: seen < entries.first - 1 ? .restarted : .forgotten,
+            reason: seen < first - 1 ? .restarted : .forgotten,
             missing: seen + 1...oldest - 1,
             place: oldest - 1
         )
@@ -77,14 +89,14 @@ package struct EventLog: Equatable, Sendable {
             return .lost(EventGap(reason: .tooSlow, missing: missing, place: oldest - 1))
         }
         let limit = content.count + room
-        var offset = entries.count(upTo: place)
-        while offset < entries.count, content.count < limit {
-            let entry = entries[offset]
+        var offset = Int(min(place - (oldest - 1), UInt64(count)))
+        while offset < count, content.count < limit {
+            let entry = entries.elements[offset]
             offset += 1
             if !entry.types.isDisjoint(with: types) { content.append(contentsOf: entry.frame) }
         }
         place = oldest - 1 + UInt64(offset)
-        return offset < entries.count ? .more : .caughtUp
+        return offset < count ? .more : .caughtUp
     }
 }
 
@@ -132,8 +144,8 @@ package struct EventTypes: OptionSet, Hashable, Sendable {
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
     package init(_ type: EventType) {
-        let place = EventType.allCases.firstIndex(of: type) ?? 0
-        rawValue = 1 << UInt16(place)
+        let index = EventType.allCases.firstIndex(of: type) ?? 0
+        rawValue = 1 << UInt16(index)
     }
 
     package static let all = EventTypes(rawValue: 1 << UInt16(EventType.allCases.count) - 1)

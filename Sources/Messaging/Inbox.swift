@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BoundedCollections
 import DequeModule
 
 /// The latest messages that this node has received, numbered without gaps.
@@ -30,17 +31,23 @@ package struct Inbox: Equatable, Sendable {
         self.limits = limits
         self.first = first
         next = first
-        messages = Room(missing: missing.messages)
-        pings = Room(missing: missing.pings)
+        messages = Room(
+            queue: BoundedQueue(countLimit: limits.messages, byteLimit: limits.bytes),
+            missing: missing.messages
+        )
+        pings = Room(
+            queue: BoundedQueue(countLimit: limits.pings, byteLimit: limits.pingBytes),
+            missing: missing.pings
+        )
     }
 
     /// The number of the oldest message that is kept; `next` if the inbox is empty.
     package var oldest: UInt64 { min(messages.oldest ?? next, pings.oldest ?? next) }
     /// How many messages were dropped for newer ones.
-    package var dropped: UInt64 { messages.dropped + pings.dropped }
+    package var dropped: UInt64 { messages.queue.dropped + pings.queue.dropped }
     package var count: Int { messages.entries.count + pings.entries.count }
     /// The size of all messages.
-    package var bytes: Int { messages.bytes + pings.bytes }
+    package var bytes: Int { messages.queue.bytes + pings.queue.bytes }
     /// The numbers of the last message and of the last ping that are not kept.
     package var missing: (messages: UInt64, pings: UInt64) { (messages.missing, pings.missing) }
 
@@ -51,11 +58,7 @@ package struct Inbox: Equatable, Sendable {
     package mutating func append(_ message: InboxMessage) -> UInt64 {
         let entry = InboxPage.Entry(sequence: next, message: message)
         next += 1
-        if message.isPing {
-            pings.append(entry, limits.pings, limits.pingBytes)
-        } else {
-            messages.append(entry, limits.messages, limits.bytes)
-        }
+        if message.isPing { pings.append(entry) } else { messages.append(entry) }
         return entry.sequence
     }
 
@@ -119,25 +122,15 @@ package struct Inbox: Equatable, Sendable {
 
     /// Messages of one kind, in the order of their numbers.
     private struct Room: Equatable, Sendable {
-        var entries: Deque<InboxPage.Entry> = []
-        var bytes = 0
-        /// How many messages were dropped.
-        var dropped: UInt64 = 0
+        var queue: BoundedQueue<InboxPage.Entry>
         /// The number of the last message that is not kept.
         var missing: UInt64
 
-        init(missing: UInt64) { self.missing = missing }
-
+        var entries: Deque<InboxPage.Entry> { queue.elements }
         var oldest: UInt64? { entries.first?.sequence }
 
-        mutating func append(_ entry: InboxPage.Entry, _ most: Int, _ mostBytes: Int) {
-            entries.append(entry)
-            bytes += entry.message.size
-            while entries.count > most || bytes > mostBytes, let oldest = entries.popFirst() {
-                bytes -= oldest.message.size
-                dropped += 1
-                missing = oldest.sequence
-            }
+        mutating func append(_ entry: InboxPage.Entry) {
+            if let dropped = queue.append(entry) { missing = dropped.sequence }
         }
 
         /// The index of the first message with a higher number, found by binary search.
@@ -198,9 +191,11 @@ package struct InboxMessage: Equatable, Sendable {
 /// Consecutive messages of an inbox.
 package struct InboxPage: Equatable, Sendable {
     /// A message with its number.
-    package struct Entry: Equatable, Sendable {
+    package struct Entry: Equatable, Sendable, Sized {
         package let sequence: UInt64
         package let message: InboxMessage
+
+        package var size: Int { message.size }
 
         package init(sequence: UInt64, message: InboxMessage) {
             self.sequence = sequence

@@ -10,12 +10,15 @@ import Testing
     private static let allowed: [String: Set<String>] = [
         "Determinism": [],
         "TextForms": [],
+        "BoundedCollections": ["DequeModule"],
         "JSONText": [],
         "Wire": [],
         "WireSecurity": ["Wire", "COpenSSL", "Glibc", "TextForms"],
         "Membership": ["Wire", "Determinism"],
         "Serf": ["Wire", "JSONText", "Determinism"],
-        "Messaging": ["Serf", "Wire", "Determinism", "JSONText", "DequeModule"],
+        "Messaging": [
+            "Serf", "Wire", "Determinism", "JSONText", "DequeModule", "BoundedCollections",
+        ],
         "Simulation": ["Membership", "Serf", "Wire", "Determinism", "TextForms", "HeapModule"],
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
@@ -36,7 +39,7 @@ import Testing
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
-            "Counting", "Glibc", "TextForms",
+            "Counting", "Glibc", "TextForms", "BoundedCollections",
         ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms"],
@@ -72,7 +75,7 @@ import Testing
     @Test func `the pure targets read no clock and no chance of the system`() {
         let pure: Set = [
             "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
-            "GatewayAPI", "Simulation", "MulticastDNS", "TextForms",
+            "GatewayAPI", "Simulation", "MulticastDNS", "TextForms", "BoundedCollections",
         ]
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",
@@ -95,7 +98,8 @@ import Testing
 
     @Test func `only the library is public`() {
         for file in SourceTree.sources where file.target != "Memberlist" {
-            for (index, code) in file.code.enumerated() {
+            // Inlinable code can only use what is imported as public.
+            for (index, code) in file.code.enumerated() where code != "public import DequeModule" {
                 let isOpen = code.contains("open class") || code.contains("open func")
                 if isOpen || code.split(separator: " ").contains("public") {
                     Issue.record("\(file.path):\(index + 1) is public: \(code)")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism JSONText Wire Serf Messaging
+// modules: BoundedCollections Determinism JSONText Wire Serf Messaging
 // properties: LaneProperties LaneDriver BrokenProperty Choices
 // longest: 2048
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BoundedCollections
 import DequeModule
 import GatewayAPI
 import JSONText
@@ -12,12 +13,13 @@ struct HistoryLog: Sendable {
     /// Bytes of all entries; above it the oldest go.
     static let byteLimit = 16 << 20
 
-    private(set) var entries: Deque<HistoryEntry> = []
-    /// The number of the newest entry of all, or the one before that of the first.
+    private var queue = BoundedQueue<HistoryEntry>(countLimit: limit, byteLimit: byteLimit)
+    /// The number of the newest entry; `floor` if no entry was ever appended.
     private(set) var last: UInt64
     /// The number of the next entry.
     private(set) var next: UInt64
-    private var bytes = 0
+
+    var entries: Deque<HistoryEntry> { queue.elements }
 
     /// Makes a log with these entries, whose next one gets a number above `floor`.
     init(_ entries: [HistoryEntry] = [], above floor: UInt64) {
@@ -28,18 +30,14 @@ struct HistoryLog: Sendable {
     }
 
     mutating func append(_ entry: HistoryEntry) {
-        entries.append(entry)
+        queue.append(entry)
         last = entry.number
         next = entry.number + 1
-        bytes += entry.size
-        while entries.count > Self.limit || bytes > Self.byteLimit, let old = entries.popFirst() {
-            bytes -= old.size
-        }
     }
 }
 
 /// One entry of the history; an object, so that a copy of the log costs little.
-final class HistoryEntry: Sendable {
+final class HistoryEntry: Sendable, Sized {
     let number: UInt64
     /// Milliseconds since 1970-01-01T00:00:00Z.
     let at: Int64
@@ -141,7 +139,7 @@ struct HistoryChange {
     let at: Int64
     /// What led to the change, the oldest first.
     let observations: [MemberObservation]
-    /// Why the member is in trouble; `nil` if it is not, or nobody knows.
+    /// Why the member is in trouble; `nil` if it is healthy or the cause is unknown.
     let diagnosis: Diagnosis?
 
     /// `cause` is that of a death which no observation explains.
