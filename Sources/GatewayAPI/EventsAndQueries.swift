@@ -102,7 +102,7 @@ package struct QueryResultBody: Decodable, Equatable, Sendable {
 
 /// A query that an application has leased, in the answer to `GET /queries/next`.
 ///
-/// `WorkerRoute` writes it, like `CallBody`.
+/// `WorkerRoute` writes it, like `TakenCallBody`.
 package struct TakenQueryBody: Decodable, Equatable, Sendable {
     /// The id to answer to; every lease of the query has a new one.
     package var id: String
@@ -125,7 +125,7 @@ package struct TakenQueryBody: Decodable, Equatable, Sendable {
     package var base64: String
 }
 
-extension CallBody {
+extension TakenCallBody {
     /// The same as a call, whose method is the query's name.
     package init(_ query: TakenQueryBody) {
         self.init(

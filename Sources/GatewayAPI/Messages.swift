@@ -185,7 +185,7 @@ package struct DeadLettersBody: APIBody {
 /// A call that an application has leased, in the answer to `GET /rpc/next`.
 ///
 /// `WorkerRoute` writes it: on the way of every call, it needs no second copy of the body.
-package struct CallBody: Decodable, Equatable, Sendable {
+package struct TakenCallBody: Decodable, Equatable, Sendable {
     /// The id to reply to; every lease of the call has a new one.
     package var id: String
     package var method: String

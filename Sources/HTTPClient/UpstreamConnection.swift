@@ -185,7 +185,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
 
     /// Reads up to `most` bytes of content into the array that the listener gets.
     private func readContent(_ most: Int) throws {
-        var transfer = Transfer.wouldBlock
+        var transfer = TransferResult.wouldBlock
         let content = try [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
             transfer = try socket.read(into: UnsafeMutableRawBufferPointer(buffer))
             if case .bytes(let read) = transfer { count = read }
@@ -201,7 +201,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         }
     }
 
-    private func readSocket() throws(Errno) -> Transfer {
+    private func readSocket() throws(Errno) -> TransferResult {
         if let tls { return try tls.read(into: upstream.buffer) }
         return try socket.read(into: upstream.buffer)
     }
@@ -209,7 +209,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private func writeSocket(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         if let tls { return try tls.write(first, second) }
         return try socket.write(first, second)
     }

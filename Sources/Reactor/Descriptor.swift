@@ -101,14 +101,14 @@ func systemCall<Result: SignedInteger>(_ call: () -> Result) throws(Errno) -> Re
 }
 
 /// The result of a read or a write on a non-blocking socket.
-package enum Transfer: Equatable, Sendable {
+package enum TransferResult: Equatable, Sendable {
     /// The number of bytes; for a read, 0 is the end of the stream.
     case bytes(Int)
     case wouldBlock
 }
 
 /// Makes a system call that moves bytes, as `systemCall` does; `EAGAIN` is a result, not an error.
-func transferCall(_ call: () -> Int) throws(Errno) -> Transfer {
+func transferCall(_ call: () -> Int) throws(Errno) -> TransferResult {
     do {
         return .bytes(try systemCall(call))
     } catch {

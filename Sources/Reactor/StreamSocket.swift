@@ -55,13 +55,13 @@ package struct StreamSocket: ~Copyable {
     /// Reads up to `buffer.count` bytes; `.bytes(0)` is the end of the stream.
     package borrowing func read(
         into buffer: UnsafeMutableRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         let number = descriptor.number
         return try transferCall { recv(number, buffer.baseAddress, buffer.count, 0) }
     }
 
     /// Writes as many bytes as the system takes.
-    package borrowing func write(_ bytes: UnsafeRawBufferPointer) throws(Errno) -> Transfer {
+    package borrowing func write(_ bytes: UnsafeRawBufferPointer) throws(Errno) -> TransferResult {
         let number = descriptor.number
         return try transferCall {
             send(number, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
@@ -72,7 +72,7 @@ package struct StreamSocket: ~Copyable {
     package borrowing func write(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         guard !second.isEmpty else { return try write(first) }
         guard !first.isEmpty else { return try write(second) }
         let number = descriptor.number
@@ -93,7 +93,8 @@ package struct StreamSocket: ~Copyable {
     }
 
     /// Writes as many of `bytes`, starting at `offset`, as the system takes.
-    package borrowing func write(_ bytes: [UInt8], from offset: Int) throws(Errno) -> Transfer {
+    package borrowing func write(_ bytes: [UInt8], from offset: Int) throws(Errno) -> TransferResult
+    {
         let number = descriptor.number
         return try transferCall {
             bytes.withUnsafeBytes { whole in

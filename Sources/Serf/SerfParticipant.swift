@@ -137,7 +137,7 @@ package enum SerfOutput: Equatable, Sendable {
     /// Tell the application that it will never get some user events.
     case eventsMissed
     /// Hand a query to the application, which may call `answer` once.
-    case query(Query)
+    case query(GossipQuery)
     /// Do this with the keyring, then call `answerKeys`.
     case changeKeys(KeyOperation, key: [UInt8], for: QueryKey)
     /// A member has received a query of this node.

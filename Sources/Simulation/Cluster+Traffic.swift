@@ -68,7 +68,7 @@ extension Cluster {
             kind: kind,
             content: content
         )
-        let end = Delivery.streamEnds(stream, life: life, .timedOut)
+        let end = IncomingTraffic.streamEnds(stream, life: life, .timedOut)
         events.push(.delivery(end, to: number), at: now + timeout)
         transmit(.request(call), from: number)
     }
@@ -97,7 +97,7 @@ extension Cluster {
             counts.traffic.add(call.kind, bytes: content.count)
             record(number, .answers, call.from, amount: content.count)
             guard let delay = network.streamDelay(from: number, to: call.from) else { return }
-            let answer = Delivery.answer(call.stream, life: call.life, content)
+            let answer = IncomingTraffic.answer(call.stream, life: call.life, content)
             events.push(.delivery(answer, to: call.from), at: now + delay)
         }
     }
@@ -117,7 +117,7 @@ extension Cluster {
     }
 
     /// Something has reached the sockets of a node, which may be down, paused or slow.
-    mutating func arrive(_ delivery: Delivery, at number: Int) {
+    mutating func arrive(_ delivery: IncomingTraffic, at number: Int) {
         let node = nodes[number]
         guard node.isUp else { return refuse(delivery, by: number) }
         let isOwnTimer = if case .streamEnds = delivery { true } else { false }
@@ -127,15 +127,15 @@ extension Cluster {
     }
 
     /// A dialer is told that its connection was refused; all else is lost.
-    private mutating func refuse(_ delivery: Delivery, by number: Int) {
+    private mutating func refuse(_ delivery: IncomingTraffic, by number: Int) {
         guard case .request(let call) = delivery,
             let delay = network.streamDelay(from: number, to: call.from)
         else { return }
-        let end = Delivery.streamEnds(call.stream, life: call.life, .refused)
+        let end = IncomingTraffic.streamEnds(call.stream, life: call.life, .refused)
         events.push(.delivery(end, to: call.from), at: now + delay)
     }
 
-    mutating func receive(_ delivery: Delivery, at number: Int) {
+    mutating func receive(_ delivery: IncomingTraffic, at number: Int) {
         switch delivery {
         case .packet(let datagram, let from):
             if settings.form == .values {
@@ -239,7 +239,7 @@ extension Cluster {
 }
 
 /// Something that arrives at a node.
-enum Delivery {
+enum IncomingTraffic {
     case packet([UInt8], from: Int)
     indirect case request(StreamCall)
     indirect case answer(StreamID, life: Int, StreamContent)

@@ -23,11 +23,11 @@ package struct Cluster {
     package var keepsChanges = false
     /// The nodes whose changes are kept; `nil`: all.
     package var watched: Set<Int>?
-    let framing: Framing
+    let framing: SimulatedFraming
     /// Empty unless packets are in shorthand.
     var announcements: SharedAnnouncements
     var random: SplitMix64
-    var events = EventQueue()
+    var events = EventSchedule()
     var slownesses = 0
 
     package init(_ settings: ClusterSettings, seed: UInt64) {
@@ -36,7 +36,7 @@ package struct Cluster {
         network = VirtualNetwork(conditions: settings.conditions, seed: random.next())
         trace = Trace(keepsLines: settings.keepsLines)
         checker = Checker(settings)
-        framing = Framing(settings.form)
+        framing = SimulatedFraming(settings.form)
         announcements = SharedAnnouncements(
             nodes: settings.form == .values ? settings.nodes : 0
         )
@@ -303,7 +303,7 @@ package final class SimulatedNode {
     var clockAhead = Duration.zero
     /// When the participant is called next.
     var wakeAt: Instant?
-    var inbox: [Delivery] = []
+    var inbox: [IncomingTraffic] = []
     var outbox: [Transmission] = []
     /// Streams that the node has dialled and that have not ended.
     var openStreams: Set<StreamID> = []

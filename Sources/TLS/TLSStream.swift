@@ -91,7 +91,7 @@ package final class TLSStream {
     /// `buffer` must have at least 20 KiB.
     package func read(
         into buffer: UnsafeMutableRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         guard let start = buffer.baseAddress else { return .wouldBlock }
         var isDrained: Int32 = 0
         let count = copenssl_read(pointer, start, buffer.count, &isDrained)
@@ -105,7 +105,7 @@ package final class TLSStream {
     package func write(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         try transfer(
             copenssl_write(
                 pointer,
@@ -117,7 +117,7 @@ package final class TLSStream {
         )
     }
 
-    private func transfer(_ count: Int) throws(Errno) -> Transfer {
+    private func transfer(_ count: Int) throws(Errno) -> TransferResult {
         if count >= 0 { return .bytes(count) }
         guard count == COPENSSL_BLOCKED else { throw Errno(code: EPROTO) }
         return .wouldBlock

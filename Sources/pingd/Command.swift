@@ -70,14 +70,14 @@ struct PingdCommand: ParsableCommand {
               pingd --name node2 --bind :7947 --http :8947 --join localhost:7946 --ping 3s
               pingd --config /etc/pingd/pingd.yaml --meta zone=1a
 
-            \(ExitStatus.help)
+            \(DaemonExit.help)
             """,
         version: ProgramVersion.text
     )
 
     // Groups with the same title are one section of the help.
     @OptionGroup(title: "Cluster") var identity: Flags<IdentitySettings>
-    @OptionGroup(title: "Cluster") var cluster: Flags<ClusterSettings>
+    @OptionGroup(title: "Cluster") var cluster: Flags<ClusterSettingGroup>
     @OptionGroup(title: "Cluster") var history: Flags<HistorySettings>
     @OptionGroup(title: "Messages") var messages: Flags<MessageSettings>
     @OptionGroup(title: "Journal") var journal: Flags<JournalSettings>

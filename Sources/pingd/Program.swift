@@ -18,7 +18,7 @@ enum Program {
         ProcessSignals.claim()
         StandardDescriptors.fillGaps()
         DescriptorLimit.raise()
-        Orphans.reap()
+        OrphanReaper.reap()
         let events = ProgramEvents()
         let environment = ProcessInfo.processInfo.environment
         do throws(StartFailure) {
@@ -26,12 +26,12 @@ enum Program {
             case .answer(let text):
                 // Not in a task: see `ProcessFiles`.
                 ProcessSignals.release()
-                try Answer.write(text)
-                exit(ExitStatus.done.rawValue)
+                try StandardOutput.write(text)
+                exit(DaemonExit.done.rawValue)
             case .reload(let process):
                 ProcessSignals.release()
                 try ReloadRequest.send(to: process)
-                exit(ExitStatus.done.rawValue)
+                exit(DaemonExit.done.rawValue)
             case .check(let source):
                 events.enter(.checking)
                 begin { () throws(StartFailure) in
@@ -51,7 +51,7 @@ enum Program {
     /// Ends the process with the result of `job`, which runs on another thread: to open a file may
     /// take for ever.
     private static func begin(
-        _ job: @escaping @Sendable () async throws(StartFailure) -> ExitStatus
+        _ job: @escaping @Sendable () async throws(StartFailure) -> DaemonExit
     ) {
         ProcessFiles.warnIfMissing()
         Task.detached {
@@ -93,21 +93,21 @@ enum Program {
         for variable in configuration.given.mistypedVariables {
             StandardError.say("unknown variable \(variable.name); did you mean \(variable.meant)?")
         }
-        try Answer.write(configuration.report())
+        try StandardOutput.write(configuration.report())
     }
 
     private static func run(
         _ source: ConfigurationSource,
         _ environment: [String: String],
         _ events: ProgramEvents
-    ) async throws(StartFailure) -> ExitStatus {
+    ) async throws(StartFailure) -> DaemonExit {
         let hostName = MachineName.current
         let read = { @Sendable () throws(StartFailure) in
             try source.configuration(environment: environment, hostName: hostName)
         }
         let configuration = try read()
         configuration.sockets.closeOnExec()
-        let output = Output(configuration)
+        let output = DaemonOutput(configuration)
         let daemon = Daemon(
             configuration: configuration,
             logger: output.logger,

@@ -140,7 +140,7 @@ struct ConvergeCommand: AsyncParsableCommand {
                 }
             }
             progress.clear()
-            let report = JoinReport(result: result, wall: ContinuousClock.now - start)
+            let report = FormationReport(result: result, wall: ContinuousClock.now - start)
             print(json ? report.json : report.table)
             failed = failed || result.crashKnown == nil || !result.violations.isEmpty
         }
@@ -226,7 +226,7 @@ struct ConvergeReport {
 }
 
 /// The result of forming a cluster, as a table or as JSON.
-struct JoinReport {
+struct FormationReport {
     let result: JoinResult
     /// The real time that the run took.
     let wall: Duration

@@ -41,8 +41,8 @@ enum ChunkedProperties {
 
     /// What comes of these pieces, for a reader that keeps them and one that drops them.
     private static func outcome(of pieces: [[UInt8]]) throws(BrokenProperty) -> Outcome {
-        let kept = try outcome(of: pieces, BodyReader(.chunked))
-        let dropped = try outcome(of: pieces, BodyReader(.chunked, drops: true))
+        let kept = try outcome(of: pieces, BodyDecoder(.chunked))
+        let dropped = try outcome(of: pieces, BodyDecoder(.chunked, drops: true))
         switch (kept, dropped) {
         case (.complete(_, let taken), .complete(let body, let other)):
             try hold(taken == other && body.isEmpty, "dropped: \(dropped), kept: \(kept)")
@@ -54,7 +54,7 @@ enum ChunkedProperties {
 
     private static func outcome(
         of pieces: [[UInt8]],
-        _ fresh: BodyReader
+        _ fresh: BodyDecoder
     ) throws(BrokenProperty) -> Outcome {
         var reader = fresh
         var waiting: [UInt8] = []

@@ -24,7 +24,7 @@ enum MessagePackProperties {
         }
     }
 
-    private static func check<Body: MessageBody & Equatable>(
+    private static func check<Body: WireStructure & Equatable>(
         _: Body.Type,
         in object: UnsafeRawBufferPointer
     ) throws(BrokenProperty) {
@@ -39,7 +39,7 @@ enum MessagePackProperties {
         try hold(length == .success(writer.bytes.count), "our own object ends elsewhere: \(length)")
     }
 
-    private static func read<Body: MessageBody & Equatable>(
+    private static func read<Body: WireStructure & Equatable>(
         _: Body.Type,
         from object: UnsafeRawBufferPointer
     ) -> Result<Body, DecodeError> {
@@ -52,7 +52,7 @@ enum MessagePackProperties {
     }
 
     /// Where the object ends, and whether it does, is one thing to the scanner and to the reader.
-    private static func checkExtent<Body: MessageBody & Equatable>(
+    private static func checkExtent<Body: WireStructure & Equatable>(
         _ whole: Result<Body, DecodeError>,
         in object: UnsafeRawBufferPointer
     ) throws(BrokenProperty) {

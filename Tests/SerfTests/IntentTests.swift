@@ -82,7 +82,7 @@ import Wire
                 LeaveIntent(time: time, node: "n1").message,
                 JoinIntent(time: time, node: "n9").message,
                 UserEvent(time: time, name: "x", payload: []).message,
-                Query("q", from: 1, time: time).message,
+                GossipQuery("q", from: 1, time: time).message,
             ]
             for message in messages { #expect(serf.receive(message, at: .origin) == []) }
         }

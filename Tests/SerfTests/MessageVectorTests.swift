@@ -73,7 +73,7 @@ import Wire
         case "leaveIntent": return all(LeaveIntent(fields), .leave)
         case "joinIntent": return all(JoinIntent(fields), .join)
         case "userEvent": return all(UserEvent(fields), .event)
-        case "query": return all(Query(fields), .query)
+        case "query": return all(GossipQuery(fields), .query)
         case "queryResponse": return all(QueryResponse(fields), .response)
         case "pushPull": return all(ExchangedState(fields), .state)
         case "conflictResponse": return all(MemberRecord(fields), .conflictResponse)

@@ -75,7 +75,7 @@ import Wire
 
     @Test func `the longest answer is known before it is made`() throws {
         var serf = Sample.participant(knowing: 2)
-        let query = Query("load", from: 1)
+        let query = GossipQuery("load", from: 1)
         _ = serf.receive(query.message, at: .origin)
         let limit = QueryResponse.payloadLimit(to: query.key, from: "n0", within: 1_024)
         #expect(throws: SerfRefusal.tooLong(bytes: 1_025, limit: 1_024)) {
@@ -88,7 +88,7 @@ import Wire
 
     @Test func `an answer is sent once, in time, and not above the limit`() throws {
         var serf = Sample.participant(knowing: 2)
-        let query = Query("load", from: 1)
+        let query = GossipQuery("load", from: 1)
         _ = serf.receive(query.message, at: .origin)
         #expect(throws: SerfRefusal.tooLong(bytes: 1_039, limit: 1_024)) {
             try serf.answer(query.key, [UInt8](repeating: 0, count: 1_000), at: .origin)
@@ -96,15 +96,15 @@ import Wire
         let sent = try serf.answer(query.key, [1], at: .origin)
         #expect(sent == [.send(answer(query.key, from: 0, [1]), to: Sample.endpoint(1))])
         #expect(throws: SerfRefusal.notWaiting) { try serf.answer(query.key, [1], at: .origin) }
-        let late = Query("load", from: 1, id: 2)
+        let late = GossipQuery("load", from: 1, id: 2)
         _ = serf.receive(late.message, at: .origin)
         #expect(throws: SerfRefusal.notWaiting) { try serf.answer(late.key, [1], at: .seconds(5)) }
     }
 
     @Test func `nobody but a member gets answers, even if it is known a moment later`() {
         var serf = Sample.participant(knowing: 2)
-        var query = Query("_serf_ping", from: 9)
-        query.flags = Query.wantsAck
+        var query = GossipQuery("_serf_ping", from: 9)
+        query.flags = GossipQuery.wantsAck
         #expect(serf.receive(query.message, at: .origin) == [.broadcast(query.message, .queries)])
         let outputs = serf.memberJoined(Sample.announcement(9), at: .seconds(1))
         #expect(outputs.last == .send(answer(query.key, from: 0, nil), to: Sample.endpoint(9)))
@@ -133,7 +133,7 @@ import Wire
         var serf = Sample.participant(knowing: 2)
         let key = [UInt8](repeating: 7, count: 32)
         for (number, operation) in KeyOperation.allCases.enumerated() {
-            let query = Query(
+            let query = GossipQuery(
                 MemberName(operation.rawValue),
                 payload: KeyOperation.payload(key: key),
                 from: 1,
@@ -144,7 +144,7 @@ import Wire
                     == .changeKeys(operation, key: key, for: query.key)
             )
         }
-        let empty = Query("_serf_use-key", from: 1, id: 99)
+        let empty = GossipQuery("_serf_use-key", from: 1, id: 99)
         let refusal = KeyResponse(failure: "").payload
         #expect(
             serf.receive(empty.message, at: .origin).last
@@ -206,7 +206,7 @@ import Wire
     /// Whether the application gets the query.
     private mutating func isAsked(_ tag: String, _ expression: String, second: Int = 0) -> Bool {
         queries += 1
-        var query = Query("load", from: 1, id: queries)
+        var query = GossipQuery("load", from: 1, id: queries)
         query.filters = [QueryFilter.tag(tag, expression: expression).encoded]
         let outputs = serf.receive(query.message, at: .seconds(second))
         #expect(outputs.first == .broadcast(query.message, .queries), "it is passed on in any case")

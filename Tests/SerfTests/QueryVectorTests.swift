@@ -125,7 +125,7 @@ import Wire
                     _ = serf.memberGone(MemberName(name), at: .origin)
                 }
             }
-            var query = Query()
+            var query = GossipQuery()
             query.time = 5
             query.asker = Endpoint("10.9.9.9:7946")
             query.askerName = "asker"
@@ -218,8 +218,8 @@ import Wire
         )
     }
 
-    private static func query(_ name: String, _ payload: [UInt8]) -> Query {
-        var query = Query()
+    private static func query(_ name: String, _ payload: [UInt8]) -> GossipQuery {
+        var query = GossipQuery()
         query.name = MemberName(name)
         query.payload = payload
         query.asker = Endpoint("10.0.0.10:7946")

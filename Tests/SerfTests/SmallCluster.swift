@@ -55,7 +55,7 @@ extension UserEvent {
     var message: [UInt8] { encoded(as: .event) }
 }
 
-extension Query {
+extension GossipQuery {
     /// A query of a member, with answers for five seconds.
     init(
         _ name: MemberName,

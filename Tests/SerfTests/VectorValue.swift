@@ -101,7 +101,7 @@ extension UserEvent {
     }
 }
 
-extension Query {
+extension GossipQuery {
     init(_ fields: VectorValue) {
         self.init()
         time = fields["LTime"].unsigned

@@ -39,7 +39,7 @@ import Testing
         let configuration = try Settings.read([
             "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
         ])
-        let output = Output(configuration)
+        let output = DaemonOutput(configuration)
         let (events, continuation) = AsyncStream.makeStream(of: DaemonEvent.self)
         let daemon = Daemon(
             configuration: configuration,

@@ -82,7 +82,7 @@ final class DoctorRoute: Sendable {
     private func ask(
         _ found: SelfExamination.Result,
         within timeout: Duration
-    ) async -> [(String, ViewExchange.Answer)] {
+    ) async -> [(String, ViewExchange.PeerView)] {
         let roster = found.roster
         let silent = Set(found.troubles.filter { $0.state == .suspect }.map(\.name))
         let end = MonotonicClock.now + timeout
@@ -91,7 +91,7 @@ final class DoctorRoute: Sendable {
         let names = Self.some(of: roster)
         // Members that hang must not take all places until the end.
         let share = names.count > Self.askedAtOnce ? timeout / 4 : timeout
-        return await withTaskGroup(of: (String, ViewExchange.Answer).self) { group in
+        return await withTaskGroup(of: (String, ViewExchange.PeerView).self) { group in
             var waiting = names.makeIterator()
             func askNext() {
                 guard let name = waiting.next() else { return }
@@ -108,7 +108,7 @@ final class DoctorRoute: Sendable {
                 }
             }
             for _ in 0..<Self.askedAtOnce { askNext() }
-            var answers: [(String, ViewExchange.Answer)] = []
+            var answers: [(String, ViewExchange.PeerView)] = []
             for await answer in group {
                 answers.append(answer)
                 askNext()
@@ -146,7 +146,7 @@ struct WitnessInquiry: Sendable {
         let known = ClusterDiagnosis.KnownMembers(roster, at: 0)
         let digest = ClusterView.digest(of: roster)
         var answers: [String: (witness: String, trouble: MemberTrouble)] = [:]
-        await withTaskGroup(of: ViewExchange.Answer.self) { group in
+        await withTaskGroup(of: ViewExchange.PeerView.self) { group in
             for name in witnesses {
                 group.addTask { [exchange] in
                     await exchange.ask(name, knowing: known, digest, within: Self.timeout)

@@ -8,7 +8,7 @@ import Reactor
 /// Tells other members what this node sees, and asks them for the same.
 struct ViewExchange: Sendable {
     /// What a member has answered.
-    enum Answer: Sendable {
+    enum PeerView: Sendable {
         case view(ClusterDiagnosis.Witness)
         /// The member has no lanes, or has left meanwhile; so it is not asked.
         case notAsked
@@ -50,7 +50,7 @@ struct ViewExchange: Sendable {
         knowing known: ClusterDiagnosis.KnownMembers,
         _ digest: String,
         within timeout: Duration
-    ) async -> Answer {
+    ) async -> PeerView {
         let (start, wall) = (MonotonicClock.now, WallClock.microseconds / 1_000)
         let json: [UInt8]
         do {
@@ -81,7 +81,7 @@ struct ViewExchange: Sendable {
         )
     }
 
-    private static func answer(to error: CallError) -> Answer {
+    private static func answer(to error: CallError) -> PeerView {
         switch error {
         case .unknownMethod: .silent("It runs an older pingd, which does not support this.")
         case .busy: .silent("It has too many calls at the moment.")

@@ -61,7 +61,7 @@ struct EventsQuery: Equatable, Sendable {
         after = try query.sequenceNumber("after")
         // The field is empty from a client that has seen no number yet.
         for text in fields.values(of: "Last-Event-ID") where !text.isEmpty {
-            after = try SequenceNumber.read(text, field: "Last-Event-ID")
+            after = try SequenceText.read(text, field: "Last-Event-ID")
         }
         let lists = query.all("types")
         guard !lists.isEmpty else { return }

@@ -60,8 +60,8 @@ struct ForgetRoute: Sendable {
     }
 
     /// Lists the nodes that have removed the member; if none has, says why.
-    private func response(_ name: String, _ answers: [String: Answer]) -> Response {
-        func members(_ answer: Answer) -> [String] {
+    private func response(_ name: String, _ answers: [String: PeerDecision]) -> Response {
+        func members(_ answer: PeerDecision) -> [String] {
             answers.filter { $0.value == answer }.keys.sorted()
         }
         let forgotten = members(.done(.removed))
@@ -75,7 +75,7 @@ struct ForgetRoute: Sendable {
     }
 
     /// What another member has made of the request.
-    private enum Answer: Equatable {
+    private enum PeerDecision: Equatable {
         case done(MemberHistory.Removal)
         /// The member is no pingd, or one that forgets the dead by itself.
         case notConcerned
@@ -88,13 +88,13 @@ struct ForgetRoute: Sendable {
         in snapshot: MemberSnapshot,
         to name: String,
         within timeout: Duration
-    ) async -> [String: Answer] {
+    ) async -> [String: PeerDecision] {
         let (others, body) = (snapshot.otherLiveMembers, Array(name.utf8))
         return await access.callEach(.forget, of: others, body: body, within: timeout)
             .mapValues(Self.answer)
     }
 
-    private static func answer(to result: CallResult) -> Answer {
+    private static func answer(to result: CallResult) -> PeerDecision {
         switch result {
         case .success(let reply):
             let removal = MemberHistory.Removal(rawValue: String(decoding: reply, as: UTF8.self))

@@ -28,14 +28,14 @@ final class ConsumerQueue: Sendable {
         var pings = true
     }
 
-    private typealias Answer = Result<LeaseAnswer, JournalError>
+    private typealias LeaseResult = Result<LeaseAnswer, JournalError>
 
     private struct Waiting: Sendable {
         /// Grows from request to request.
         let number: UInt64
         let wanted: Wanted
         let deadline: Instant
-        let answer: CheckedContinuation<Answer?, Never>
+        let answer: CheckedContinuation<LeaseResult?, Never>
     }
 
     /// The requests of one name.
@@ -92,7 +92,7 @@ final class ConsumerQueue: Sendable {
             state.last += 1
             return state.last
         }
-        let answer: Answer? = await withTaskCancellationHandler {
+        let answer: LeaseResult? = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 add(wanted, number, continuation)
                 // Cancelled before the request was added.
@@ -150,7 +150,7 @@ final class ConsumerQueue: Sendable {
     private func add(
         _ wanted: Wanted,
         _ number: UInt64,
-        _ answer: CheckedContinuation<Answer?, Never>
+        _ answer: CheckedContinuation<LeaseResult?, Never>
     ) {
         let name = wanted.consumer
         let deadline = MonotonicClock.now + wanted.wait
@@ -208,7 +208,7 @@ final class ConsumerQueue: Sendable {
         }
     }
 
-    private func ask(_ wanted: Wanted) async -> Answer {
+    private func ask(_ wanted: Wanted) async -> LeaseResult {
         let operation = JournalOperation.lease(
             to: wanted.consumer,
             from: wanted.start,
@@ -229,7 +229,7 @@ final class ConsumerQueue: Sendable {
 
     /// Answers one request; false if it waits no more.
     @discardableResult
-    private func complete(_ number: UInt64, of name: String, with answer: Answer?) -> Bool {
+    private func complete(_ number: UInt64, of name: String, with answer: LeaseResult?) -> Bool {
         let request = state.withLock { state -> Waiting? in
             guard let index = state.lines[name]?.requests.firstIndex(where: { $0.number == number })
             else { return nil }
@@ -250,7 +250,7 @@ final class ConsumerQueue: Sendable {
         _ name: String,
         upTo last: UInt64,
         at now: Instant,
-        with answer: Answer
+        with answer: LeaseResult
     ) -> Instant? {
         let (overdue, next) = state.withLock { state in
             var (overdue, others): ([Waiting], Deque<Waiting>) = ([], [])

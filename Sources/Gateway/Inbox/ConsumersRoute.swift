@@ -69,7 +69,7 @@ struct ConsumersRoute: Sendable {
 
     /// Deletes a dead letter.
     private func drop(_ request: Request) async throws(Problem) -> Response {
-        let number = try SequenceNumber.read(request.parameters["number"] ?? "", field: "number")
+        let number = try SequenceText.read(request.parameters["number"] ?? "", field: "number")
         guard try await required().journal.answer(to: .deleteDeadLetter(number)) else {
             throw .noSuchDeadLetter(number)
         }

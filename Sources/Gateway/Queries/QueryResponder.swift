@@ -23,7 +23,7 @@ struct QueryResponder: Sendable {
     }
 
     /// Takes a query of a Serf cluster; call this on the node's thread.
-    func take(_ query: Query) {
+    func take(_ query: GossipQuery) {
         guard broker.isServed(query.name.text) else { return }
         let timeout = min(.nanoseconds(max(0, query.timeout)), SerfQuery.longestTimeout)
         let limit = QueryResponse.payloadLimit(

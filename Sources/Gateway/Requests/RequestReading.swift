@@ -133,7 +133,7 @@ extension Query {
     /// The number of a message or event in a parameter that may be given once.
     func sequenceNumber(_ name: String) throws(Problem) -> UInt64? {
         guard let text = try single(name) else { return nil }
-        return try SequenceNumber.read(text, field: name)
+        return try SequenceText.read(text, field: name)
     }
 
     /// The parameter `since`, a duration back from `now` or a point in time; both in milliseconds
@@ -201,7 +201,7 @@ extension Duration {
 }
 
 /// Numbers of messages and events, as clients give them back.
-enum SequenceNumber {
+enum SequenceText {
     static func read(_ text: String, field: String) throws(Problem) -> UInt64 {
         guard let number = UInt64(digits: text) else {
             throw .invalidRequest(

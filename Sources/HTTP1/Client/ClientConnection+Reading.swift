@@ -63,7 +63,7 @@ extension ClientConnection {
         fault = nil
         reader =
             if let length = head.length {
-                BodyReader(length, keepsTrailers: true)
+                BodyDecoder(length, keepsTrailers: true)
             } else {
                 .untilClose
             }
@@ -119,7 +119,7 @@ extension ClientConnection {
         since = now
         input.removeAll(keepingCapacity: input.capacity <= limits.readAheadBytes)
         consumed = 0
-        reader = BodyReader(.none)
+        reader = BodyDecoder(.none)
         return .end(trailers: trailers)
     }
 
@@ -128,7 +128,7 @@ extension ClientConnection {
         stopSending()
         input = []
         consumed = 0
-        reader = BodyReader(.none)
+        reader = BodyDecoder(.none)
     }
 }
 

@@ -43,7 +43,7 @@ package struct ClientConnection: ~Copyable, Sendable {
     /// Bytes of `input` that have been parsed.
     var consumed = 0
     var parser = ResponseParser()
-    var reader = BodyReader(.none)
+    var reader = BodyDecoder(.none)
     /// The fault in the body; `next` first delivers the content before it.
     var fault: HTTPFault?
     /// The failure that `next` delivers.

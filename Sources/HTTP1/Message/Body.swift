@@ -3,7 +3,7 @@
 /// Reads the body of one message, by its length or by its chunks (RFC 9112 §6, §7.1).
 ///
 /// `ServerConnection` and `ClientConnection` read bodies with it.
-struct BodyReader: Equatable, Sendable {
+struct BodyDecoder: Equatable, Sendable {
     private enum State: Equatable, Sendable {
         case data(remaining: Int)
         case chunkSize, chunkEnd
@@ -40,7 +40,7 @@ struct BodyReader: Equatable, Sendable {
     }
 
     /// Reads a body that ends with its connection.
-    static var untilClose: BodyReader { BodyReader(.bytes(.max)) }
+    static var untilClose: BodyDecoder { BodyDecoder(.bytes(.max)) }
 
     var isComplete: Bool { state == .done }
 

@@ -61,7 +61,7 @@ package final class PreparedResponse: Sendable {
 /// connection.
 struct ResponseSerializer {
     /// How the client finds the end of content that is sent later (RFC 9112 §6.3).
-    enum Framing: Equatable, Sendable {
+    enum ContentEnd: Equatable, Sendable {
         /// By its length in bytes.
         case known(Int)
         case chunks
@@ -78,7 +78,7 @@ struct ResponseSerializer {
     /// See `SharedLimits.keepAlive`; left out if the connection closes.
     var keepAlive: [UInt8] = []
     /// `nil` if the body is the whole content.
-    var framing: Framing?
+    var framing: ContentEnd?
 
     static let continueLine = Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)
 

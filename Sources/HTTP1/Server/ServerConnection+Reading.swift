@@ -113,7 +113,7 @@ extension ServerConnection {
 
     mutating func beginBody(drops: Bool) {
         guard !reading.isEmpty else { return }
-        reading[0].body = BodyReader(exchange.length, drops: drops)
+        reading[0].body = BodyDecoder(exchange.length, drops: drops)
     }
 
     /// - Returns: whether the body is complete.
@@ -177,7 +177,7 @@ struct RequestReading: Sendable {
     var parser = HeadParser()
     /// The parsed head of a request with a body.
     var head: RequestHead?
-    var body = BodyReader(.none)
+    var body = BodyDecoder(.none)
     /// Whether the driver has asked for the body in pieces.
     var isWanted = false
     /// Bytes of the body that the driver has asked for and not received.

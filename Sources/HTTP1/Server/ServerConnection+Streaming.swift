@@ -11,7 +11,7 @@ extension ServerConnection {
     /// but in pieces.
     package mutating func proceedInPieces(at now: Instant) {
         guard phase == .deciding, !reading.isEmpty else { return }
-        reading[0].body = BodyReader(exchange.length, keepsTrailers: true)
+        reading[0].body = BodyDecoder(exchange.length, keepsTrailers: true)
         enter(.answering, at: now)
     }
 
@@ -213,7 +213,7 @@ struct OutgoingStream: Equatable, Sendable {
     /// Whether another request may follow.
     var keepsAlive = false
     /// `known` counts down the bytes that are missing.
-    var framing = ResponseSerializer.Framing.chunks
+    var framing = ResponseSerializer.ContentEnd.chunks
     /// Whether the bytes are those of another protocol.
     var isUpgraded = false
     /// Whether the content has begun, and the driver has not ended it.

@@ -120,7 +120,7 @@ final class SecureSession: Session {
 
     override func readSocket(
         into buffer: UnsafeMutableRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         guard let tls else { return try super.readSocket(into: buffer) }
         return try tls.read(into: buffer)
     }
@@ -132,7 +132,7 @@ final class SecureSession: Session {
     override func writeSocket(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         guard let tls else { return try super.writeSocket(first, second) }
         return try tls.write(first, second)
     }

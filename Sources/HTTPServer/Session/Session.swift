@@ -220,7 +220,7 @@ class Session: ReadinessHandler, DeadlineHandler {
 
     func readSocket(
         into buffer: UnsafeMutableRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         try socket.read(into: buffer)
     }
 
@@ -230,7 +230,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     func writeSocket(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> Transfer {
+    ) throws(Errno) -> TransferResult {
         try socket.write(first, second)
     }
 

@@ -20,7 +20,7 @@ final class CallEndpoint: DeadlineHandler {
         case ended
     }
 
-    private struct Reply {
+    private struct OutgoingReply {
         let status: LaneStatus
         var body: [UInt8]
         var isStreamed: Bool
@@ -41,7 +41,7 @@ final class CallEndpoint: DeadlineHandler {
     private var isReceiving = false
     private var isSending = false
     /// The reply, while the lane has no room for it.
-    private var delayedReply: Reply?
+    private var delayedReply: OutgoingReply?
     /// The pieces of the body that the lane has not taken.
     private var pending: Deque<[UInt8]> = []
     private var pendingBytes = 0
@@ -151,7 +151,7 @@ final class CallEndpoint: DeadlineHandler {
         guard !isEnded else { return }
         switch action {
         case .reply(let status, let body, let isStreamed):
-            reply(Reply(status: status, body: body, isStreamed: isStreamed))
+            reply(OutgoingReply(status: status, body: body, isStreamed: isStreamed))
         case .write(let bytes, let isLast): write(bytes, isLast: isLast)
         case .consume(let bytes):
             if let other { other.taken(bytes) } else { onLane { $0.consume(bytes, of: $1) } }
@@ -175,7 +175,7 @@ final class CallEndpoint: DeadlineHandler {
         close()
     }
 
-    private func reply(_ reply: Reply) {
+    private func reply(_ reply: OutgoingReply) {
         guard case .incoming = id, !isAnswered else { return }
         isAnswered = true
         if let other {
@@ -193,7 +193,7 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     /// Returns `false` if the lane has no room.
-    private func send(_ reply: Reply, on peer: PeerLane) -> Bool {
+    private func send(_ reply: OutgoingReply, on peer: PeerLane) -> Bool {
         guard case .lane(.theirs(let number)) = route else { return true }
         do throws(LaneSendError) {
             try peer.lane.reply(

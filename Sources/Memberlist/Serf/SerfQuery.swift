@@ -34,7 +34,7 @@ public struct SerfQuery: Sendable {
     private let key: QueryKey
     private let node: LoopRemote
 
-    init(_ query: Query, at node: LoopRemote) {
+    init(_ query: GossipQuery, at node: LoopRemote) {
         (name, payload, sender) = (query.name.text, query.payload, query.askerName.text)
         timeout = min(.nanoseconds(max(0, query.timeout)), Self.longestTimeout)
         key = query.key

@@ -74,7 +74,7 @@ struct LostMembers: Equatable, Sendable {
     /// Ends the question for which `stream` was opened.
     ///
     /// - Returns: the member's endpoint; `nil` if the stream was opened for something else.
-    mutating func endQuestion(_ stream: StreamID, _ answer: Answer) -> Endpoint? {
+    mutating func endQuestion(_ stream: StreamID, _ answer: Respondent) -> Endpoint? {
         guard let (name, entry) = entries.first(where: { $0.value.stream == stream }) else {
             return nil
         }
@@ -86,7 +86,7 @@ struct LostMembers: Equatable, Sendable {
     }
 
     /// Who has answered at a member's address.
-    enum Answer {
+    enum Respondent {
         case member, stranger, nobody
     }
 

@@ -3,7 +3,7 @@
 package import Wire
 
 /// A question to the members that the filters match (docs/serf-protocol.md §4, type 4).
-package struct Query: Hashable, Structure {
+package struct GossipQuery: Hashable, Structure {
     package var time: UInt64 = 0
     package var id: UInt32 = 0
     package var name: MemberName = ""

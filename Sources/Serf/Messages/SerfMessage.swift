@@ -7,7 +7,7 @@ package enum SerfMessage: Equatable, Sendable {
     case leave(LeaveIntent)
     case join(JoinIntent)
     case event(UserEvent)
-    case query(Query)
+    case query(GossipQuery)
     case response(QueryResponse)
     case relay(Relay)
 
@@ -20,7 +20,7 @@ package enum SerfMessage: Equatable, Sendable {
             case .leave: self = .leave(try LeaveIntent(bytes, at: 1))
             case .join: self = .join(try JoinIntent(bytes, at: 1))
             case .event: self = .event(try UserEvent(bytes, at: 1))
-            case .query: self = .query(try Query(bytes, at: 1))
+            case .query: self = .query(try GossipQuery(bytes, at: 1))
             case .response: self = .response(try QueryResponse(bytes, at: 1))
             case .relay: self = .relay(try Relay(bytes))
             case .state, .conflictResponse, .keyRequest, .keyResponse: throw .unknownType(first)

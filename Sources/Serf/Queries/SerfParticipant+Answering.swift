@@ -8,7 +8,7 @@ extension SerfParticipant {
     /// Passes a query on, acknowledges it, and hands it to the application; throws if it is not
     /// new.
     mutating func handle(
-        _ query: Query,
+        _ query: GossipQuery,
         _ message: [UInt8],
         at now: Instant
     ) throws(DropReason) {
@@ -80,7 +80,7 @@ extension SerfParticipant {
     }
 
     /// Remembers that a query may be answered; returns false if too many are waiting.
-    private mutating func wait(for query: Query, at now: Instant) -> Bool {
+    private mutating func wait(for query: GossipQuery, at now: Instant) -> Bool {
         guard pendingAnswers.count < SerfLimits.pendingAnswers else {
             count(.bufferFull)
             return false
@@ -93,7 +93,7 @@ extension SerfParticipant {
         return true
     }
 
-    private mutating func answerInternal(_ query: Query, at now: Instant) throws(DropReason) {
+    private mutating func answerInternal(_ query: GossipQuery, at now: Instant) throws(DropReason) {
         if let operation = KeyOperation(rawValue: query.name.text) {
             guard wait(for: query, at: now) else { return }
             let key = KeyOperation.key(in: query.payload)
@@ -121,7 +121,7 @@ extension SerfParticipant {
     // MARK: Ways back
 
     /// Sends an answer, or an acknowledgement (`nil`), to where the query came from.
-    private mutating func respond(_ payload: [UInt8]?, to query: Query, at now: Instant) {
+    private mutating func respond(_ payload: [UInt8]?, to query: GossipQuery, at now: Instant) {
         let response = QueryResponse(to: query.key, from: name, payload: payload)
         guard query.asker.unmapped != table[name]?.endpoint.unmapped else {
             do throws(DropReason) { try collect(response, at: now) } catch { count(error) }
@@ -163,7 +163,7 @@ extension SerfParticipant {
 
     /// Also sends a response over as many other members as the query wants
     /// (docs/serf-protocol.md §13.5).
-    private mutating func relay(_ message: [UInt8], for query: Query) {
+    private mutating func relay(_ message: [UInt8], for query: GossipQuery) {
         let factor = Int(query.relayFactor)
         guard factor > 0, table.count > factor else { return }
         let relay = Relay(to: query.asker, name: query.askerName, message).encoded
@@ -197,7 +197,7 @@ enum InternalQuery {
 /// A query that this node may answer.
 struct PendingAnswer: Equatable, Sendable {
     /// Without payload and filters.
-    let query: Query
+    let query: GossipQuery
     let deadline: Instant
 }
 

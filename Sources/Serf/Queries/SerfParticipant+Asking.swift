@@ -41,8 +41,8 @@ extension SerfParticipant {
         return (query.key, drain())
     }
 
-    private mutating func makeQuery(_ question: Question, timeout: Duration) -> Query {
-        var query = Query()
+    private mutating func makeQuery(_ question: Question, timeout: Duration) -> GossipQuery {
+        var query = GossipQuery()
         query.time = queryClock.time
         query.id = UInt32(truncatingIfNeeded: random.next() >> 33)
         query.name = question.name
@@ -50,7 +50,7 @@ extension SerfParticipant {
         query.filters = question.filters.map(\.encoded)
         if let own = table[name]?.endpoint { query.asker = own }
         query.askerName = name
-        query.flags = question.wantsAck ? Query.wantsAck : 0
+        query.flags = question.wantsAck ? GossipQuery.wantsAck : 0
         query.relayFactor = question.relayFactor
         query.timeout = timeout.nanoseconds
         return query

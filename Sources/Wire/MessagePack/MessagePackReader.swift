@@ -13,7 +13,7 @@ package struct MessagePackReader {
     /// Reads a map, an array in declaration order, or nil, which means all fields zero.
     ///
     /// The bytes after it are ignored.
-    mutating func structure<Body: MessageBody>(
+    mutating func structure<Body: WireStructure>(
         _: Body.Type = Body.self
     ) throws(DecodeError) -> Body {
         let start = cursor.offset
@@ -110,7 +110,7 @@ package struct MessagePackReader {
         _ = try cursor.take(end - cursor.offset)
     }
 
-    private mutating func fields<Body: MessageBody>(
+    private mutating func fields<Body: WireStructure>(
         of body: inout Body,
         count: Int
     ) throws(DecodeError) {
@@ -125,7 +125,7 @@ package struct MessagePackReader {
         }
     }
 
-    private mutating func elements<Body: MessageBody>(
+    private mutating func elements<Body: WireStructure>(
         of body: inout Body,
         count: Int
     ) throws(DecodeError) {

@@ -69,7 +69,7 @@ package struct Nack: Hashable, Sendable {
     package init(sequenceNumber: SequenceNumber) { self.sequenceNumber = sequenceNumber }
 }
 
-extension Ping: MessageBody {
+extension Ping: WireStructure {
     static let zero = Ping(sequenceNumber: 0, node: "")
 
     static var declaration: [FieldKey] {
@@ -101,7 +101,7 @@ extension Ping: MessageBody {
     package func encoded() -> [UInt8] { encoded(as: .ping) }
 }
 
-extension IndirectPing: MessageBody {
+extension IndirectPing: WireStructure {
     static let zero = IndirectPing(
         sequenceNumber: 0,
         target: Endpoint(address: .none, port: 0),
@@ -147,7 +147,7 @@ extension IndirectPing: MessageBody {
     package func encoded() -> [UInt8] { encoded(as: .indirectPing) }
 }
 
-extension Ack: MessageBody {
+extension Ack: WireStructure {
     static let zero = Ack(sequenceNumber: 0)
 
     static var declaration: [FieldKey] { [.sequenceNumber, .payload] }
@@ -173,7 +173,7 @@ extension Ack: MessageBody {
     package func encoded() -> [UInt8] { encoded(as: .ack) }
 }
 
-extension Nack: MessageBody {
+extension Nack: WireStructure {
     static let zero = Nack(sequenceNumber: 0)
 
     static var declaration: [FieldKey] { [.sequenceNumber] }

@@ -40,7 +40,7 @@ package struct PushPull: Hashable, Sendable {
     }
 }
 
-extension PushNodeState: MessageBody {
+extension PushNodeState: WireStructure {
     static let zero = PushNodeState(
         name: "",
         endpoint: Endpoint(address: .none, port: 0),
@@ -111,7 +111,7 @@ struct PushPullHeader: Hashable {
     var join: Bool
 }
 
-extension PushPullHeader: MessageBody {
+extension PushPullHeader: WireStructure {
     static let zero = PushPullHeader(nodes: 0, userStateLength: 0, join: false)
 
     static var declaration: [FieldKey] { [.nodes, .userStateLength, .isJoin] }
@@ -144,7 +144,7 @@ struct UserMessageHeader: Hashable {
     var length: Int
 }
 
-extension UserMessageHeader: MessageBody {
+extension UserMessageHeader: WireStructure {
     static let zero = UserMessageHeader(length: 0)
 
     static var declaration: [FieldKey] { [.userMessageLength] }
@@ -170,7 +170,7 @@ struct ErrorText: Hashable {
     var text: String
 }
 
-extension ErrorText: MessageBody {
+extension ErrorText: WireStructure {
     static let zero = ErrorText(text: "")
 
     static var declaration: [FieldKey] { [.error] }

@@ -51,7 +51,7 @@ package struct Dead: Hashable, Sendable {
     }
 }
 
-extension Alive: MessageBody {
+extension Alive: WireStructure {
     static let zero = Alive(
         incarnation: 0,
         node: "",
@@ -92,7 +92,7 @@ extension Alive: MessageBody {
     package func encoded() -> [UInt8] { encoded(as: .alive) }
 }
 
-extension Suspect: MessageBody {
+extension Suspect: WireStructure {
     static let zero = Suspect(incarnation: 0, node: "", from: "")
 
     static var declaration: [FieldKey] { [.incarnation, .node, .from] }
@@ -117,7 +117,7 @@ extension Suspect: MessageBody {
     package func encoded() -> [UInt8] { encoded(as: .suspect) }
 }
 
-extension Dead: MessageBody {
+extension Dead: WireStructure {
     static let zero = Dead(incarnation: 0, node: "", from: "")
 
     static var declaration: [FieldKey] { [.incarnation, .node, .from] }

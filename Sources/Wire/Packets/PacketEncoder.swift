@@ -193,7 +193,7 @@ struct CompressedMessage: Hashable {
     var buffer: [UInt8]
 }
 
-extension CompressedMessage: MessageBody {
+extension CompressedMessage: WireStructure {
     static let zero = CompressedMessage(algorithm: 0, buffer: [])
 
     static var declaration: [FieldKey] { [.algorithm, .buffer] }

@@ -188,7 +188,7 @@ struct FrameAssembler {
     }
 
     /// Decodes an object and returns it with its length; `nil`: more bytes are needed.
-    private mutating func body<Body: MessageBody>(
+    private mutating func body<Body: WireStructure>(
         _ bytes: UnsafeRawBufferPointer,
         _: Body.Type,
         of type: MessageType

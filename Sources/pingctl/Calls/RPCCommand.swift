@@ -177,8 +177,8 @@ struct NextCallCommand: NodeCommand {
 
 extension GatewayClient {
     /// The call in an answer to `GET /rpc/next`; `nil` if none came in time.
-    func call(in reply: HTTPReply) throws(PingctlError) -> Answer<CallBody>? {
-        reply.status == 204 ? nil : try answer(to: reply, for: CallBody.self)
+    func call(in reply: HTTPReply) throws(PingctlError) -> DecodedReply<TakenCallBody>? {
+        reply.status == 204 ? nil : try answer(to: reply, for: TakenCallBody.self)
     }
 }
 

@@ -168,12 +168,12 @@ enum ServedWork {
 extension GatewayClient {
     /// The call or query in an answer to `GET /rpc/next` or `GET /queries/next`; `nil` if none came
     /// in time.
-    func work(_ work: ServedWork, in reply: HTTPReply) throws(PingctlError) -> CallBody? {
+    func work(_ work: ServedWork, in reply: HTTPReply) throws(PingctlError) -> TakenCallBody? {
         switch work {
         case .calls: return try call(in: reply)?.body
         case .queries:
             guard reply.status != 204 else { return nil }
-            return CallBody(try answer(to: reply, for: TakenQueryBody.self).body)
+            return TakenCallBody(try answer(to: reply, for: TakenQueryBody.self).body)
         }
     }
 

@@ -20,12 +20,12 @@ final class ServeLoop {
     }
 
     private struct Job {
-        let call: CallBody
+        let call: TakenCallBody
         var run: CommandRun
     }
 
-    private struct Reply {
-        let call: CallBody
+    private struct ReplyInFlight {
+        let call: TakenCallBody
         let transfer: Transfer
         let result: Result
         let time: Duration
@@ -43,7 +43,7 @@ final class ServeLoop {
     private let session: CommandContext
     private var polling: Polling
     private var jobs: [Job] = []
-    private var replies: [Reply] = []
+    private var replies: [ReplyInFlight] = []
     private var taken = 0
     private var isStopping = false
 
@@ -101,7 +101,7 @@ final class ServeLoop {
         }
     }
 
-    private func begin(_ call: CallBody) throws(PingctlError) {
+    private func begin(_ call: TakenCallBody) throws(PingctlError) {
         guard let body = Data(base64Encoded: call.base64) else {
             throw .foreignAnswer(status: 200, client.server)
         }
@@ -140,7 +140,7 @@ final class ServeLoop {
     }
 
     private func reply(
-        to call: CallBody,
+        to call: TakenCallBody,
         _ bytes: [UInt8],
         _ result: Result,
         after time: Duration
@@ -148,7 +148,7 @@ final class ServeLoop {
         let isFailure = if case .failed = result { true } else { false }
         let request = client.replying(to: call.id, work, with: bytes, isFailure: isFailure)
         let transfer = try client.pool.start(request)
-        replies.append(Reply(call: call, transfer: transfer, result: result, time: time))
+        replies.append(ReplyInFlight(call: call, transfer: transfer, result: result, time: time))
     }
 
     private func finishReplies() throws(PingctlError) {
@@ -180,7 +180,7 @@ final class ServeLoop {
     }
 
     /// Shows one line for each call or query.
-    private func show(_ result: Result, of call: CallBody, after time: Duration) {
+    private func show(_ result: Result, of call: TakenCallBody, after time: Duration) {
         let (status, words) =
             switch result {
             case .answered(let bytes): ("ok", "\(bytes) bytes in \(Milliseconds.text(time)) ms")

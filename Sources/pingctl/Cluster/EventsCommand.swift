@@ -247,7 +247,7 @@ struct EventTable {
             return (event.at, event.from ?? "", "\(detail) (\(event.bytes) bytes)")
         default:
             guard let news = try? decoder.decode(MemberEventBody.self, from: data) else { break }
-            let tags = MemberTable.summary(of: news.member)
+            let tags = MemberColumns.summary(of: news.member)
             let detail = news.member.address + (tags.isEmpty ? "" : "  " + tags)
             return (news.at, news.member.name, detail)
         }

@@ -13,7 +13,7 @@ struct MemberChanges {
     private let console: Console
     private var polling: Polling
     /// The answer that `init` has got, until it is judged.
-    private var first: GatewayClient.Answer<MembersBody>?
+    private var first: GatewayClient.DecodedReply<MembersBody>?
     /// The version of the last answer; `nil` while the list is not complete.
     private var version: UInt64?
 
@@ -61,7 +61,7 @@ struct MemberChanges {
     /// Waits for a change, and until no other follows.
     private mutating func nextAnswer(
         within time: Duration
-    ) throws(PingctlError) -> GatewayClient.Answer<MembersBody>? {
+    ) throws(PingctlError) -> GatewayClient.DecodedReply<MembersBody>? {
         if let first = first.take() { return first }
         guard var last = version else {
             let request = polling.client.request("/members" + query.text)

@@ -13,7 +13,7 @@ enum MemberList {
 
     /// Judges an answer to `GET /members` with this query.
     init(
-        _ answer: GatewayClient.Answer<MembersBody>,
+        _ answer: GatewayClient.DecodedReply<MembersBody>,
         _ query: QueryText,
         _ client: GatewayClient
     ) throws(PingctlError) {
@@ -30,7 +30,7 @@ enum MemberList {
 
     /// A warning for people who read the list; `nil` unless the list is known to be incomplete.
     static func warning(
-        about answer: GatewayClient.Answer<MembersBody>,
+        about answer: GatewayClient.DecodedReply<MembersBody>,
         _ client: GatewayClient
     ) -> String? {
         let isComplete = answer.body.complete ?? (try? hasJoined(client))

@@ -52,7 +52,7 @@ enum MemberReport {
 
     private static func facts(_ member: MemberBody) -> [[Table.Cell]] {
         let (gossip, delegate) = (member.protocolVersions, member.delegateVersions)
-        let state = Table.Cell(member.state, colour: MemberTable.colour(of: member.state))
+        let state = Table.Cell(member.state, colour: MemberColumns.colour(of: member.state))
         var facts: [[Table.Cell]] = [
             ["name", "\(member.name)"], ["state", state],
             ["since", "\(ElapsedTime.since(member.since))"],

@@ -140,13 +140,13 @@ struct MembersCommand: GatewayCommand {
             }
             return try session.showEach(answers) { shown in
                 let members = shown.flatMap(\.body.members)
-                var table = MemberTable(session.console, for: members, namesNodes: true)
+                var table = MemberColumns(session.console, for: members, namesNodes: true)
                 let rows = shown.flatMap { node, body in body.members.map { (node, $0) } }
                 return table.rendered(rows)
             }
         }
         let answer = try clients[0].ask("/members" + filter.text, for: MembersBody.self)
-        var table = MemberTable(session.console, for: answer.body.members)
+        var table = MemberColumns(session.console, for: answer.body.members)
         let isDrawn = watch && format == .table && session.console.canRedraw
         if !isDrawn {
             session.show(answer.bytes, listing: "members") { table.rendered(answer.body.members) }
@@ -161,7 +161,7 @@ struct MembersCommand: GatewayCommand {
     }
 
     private func warn(
-        about answer: GatewayClient.Answer<MembersBody>,
+        about answer: GatewayClient.DecodedReply<MembersBody>,
         _ client: GatewayClient,
         _ session: CommandContext
     ) {
@@ -196,7 +196,7 @@ struct MembersCommand: GatewayCommand {
         _ client: GatewayClient,
         from first: MembersBody,
         isDrawn: Bool,
-        _ table: inout MemberTable,
+        _ table: inout MemberColumns,
         _ session: CommandContext
     ) throws(PingctlError) {
         // A screen is drawn every second, so that it soon fits a window that has changed.
@@ -226,9 +226,9 @@ struct MembersCommand: GatewayCommand {
     }
 
     private func show(
-        _ answer: GatewayClient.Answer<MembersBody>,
+        _ answer: GatewayClient.DecodedReply<MembersBody>,
         since last: MembersBody,
-        _ table: inout MemberTable,
+        _ table: inout MemberColumns,
         _ session: CommandContext
     ) {
         let members = answer.body.members
@@ -252,7 +252,7 @@ struct MembersCommand: GatewayCommand {
 /// Members as rows for people.
 ///
 /// Scripts rely on the first seven columns. The eighth is there only if a member has a cause.
-struct MemberTable {
+struct MemberColumns {
     /// Longest tags before the column of causes, on a terminal.
     private static let metaColumns = 40
 
@@ -288,7 +288,7 @@ struct MemberTable {
         for console: Console
     ) -> String {
         if !hasCauses, members.members.contains(where: { $0.cause != nil }) {
-            self = MemberTable(console, for: members.members)
+            self = MemberColumns(console, for: members.members)
         }
         fit(console)
         let counts = members.counts

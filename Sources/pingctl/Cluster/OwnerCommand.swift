@@ -41,7 +41,7 @@ struct OwnerCommand: NodeCommand {
                 [
                     [
                         "\(owner.owner)", "\(member.address)",
-                        Table.Cell(member.state, colour: MemberTable.colour(of: member.state)),
+                        Table.Cell(member.state, colour: MemberColumns.colour(of: member.state)),
                         owner.isSelf ? "*" : "", "\(owner.candidates)", "\(owner.key)",
                     ]
                 ]

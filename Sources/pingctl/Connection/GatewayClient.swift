@@ -19,7 +19,7 @@ struct GatewayClient {
     static let grace = Duration.seconds(5)
 
     /// One answer: decoded for tables, and as the server sent it.
-    struct Answer<Body: Decodable & Equatable & Sendable> {
+    struct DecodedReply<Body: Decodable & Equatable & Sendable> {
         var status: Int
         var body: Body
         var bytes: [UInt8]
@@ -36,7 +36,7 @@ struct GatewayClient {
         for type: Body.Type,
         accepting accepted: Set<Int> = [],
         waiting extra: Duration = .zero
-    ) throws(PingctlError) -> Answer<Body> {
+    ) throws(PingctlError) -> DecodedReply<Body> {
         var request = request(target, uploading: upload, waiting: extra)
         request.method = method
         request.fields = fields
@@ -49,7 +49,7 @@ struct GatewayClient {
         uploading upload: Upload? = nil,
         for type: Body.Type,
         waiting extra: Duration = .zero
-    ) throws(PingctlError) -> Answer<Body> {
+    ) throws(PingctlError) -> DecodedReply<Body> {
         do throws(PingctlError) {
             return try ask(target, uploading: upload, for: type, waiting: extra)
         } catch {
@@ -100,10 +100,10 @@ struct GatewayClient {
         to reply: HTTPReply,
         for type: Body.Type,
         accepting accepted: Set<Int> = []
-    ) throws(PingctlError) -> Answer<Body> {
+    ) throws(PingctlError) -> DecodedReply<Body> {
         if (200..<300).contains(reply.status) || accepted.contains(reply.status) {
             if reply.isJSON, let body = try? JSONDecoder().decode(type, from: Data(reply.body)) {
-                return Answer(status: reply.status, body: body, bytes: reply.body)
+                return DecodedReply(status: reply.status, body: body, bytes: reply.body)
             }
         }
         throw refusal(reply)
@@ -162,7 +162,7 @@ extension GatewayClient {
 /// What one of several nodes said.
 struct NodeAnswer<Body: Decodable & Equatable & Sendable> {
     let server: GatewayURL
-    let result: Result<GatewayClient.Answer<Body>, PingctlError>
+    let result: Result<GatewayClient.DecodedReply<Body>, PingctlError>
 }
 
 extension CommandContext {

@@ -120,7 +120,7 @@ struct Polling {
         _ request: TransferRequest,
         for type: Body.Type,
         isStoppable: Bool = true
-    ) throws(PingctlError) -> GatewayClient.Answer<Body>? {
+    ) throws(PingctlError) -> GatewayClient.DecodedReply<Body>? {
         let client = client
         while !isStoppable || !Signals.haveInterrupted {
             let answer = try advance(request) { reply throws(PingctlError) in

@@ -85,7 +85,7 @@ enum OlderStatus {
     static func ask(
         _ client: GatewayClient,
         _ console: Console
-    ) -> Result<GatewayClient.Answer<StatusBody>, PingctlError> {
+    ) -> Result<GatewayClient.DecodedReply<StatusBody>, PingctlError> {
         do throws(PingctlError) {
             let node = try client.ask("/self", for: SelfBody.self).body
             let members = try client.ask("/members", for: MembersBody.self).body
@@ -96,7 +96,9 @@ enum OlderStatus {
                 "\(node.name) runs pingd \(node.version), which does not report causes, and lists "
                     + "dead members for 30 s only; update it"
             )
-            return .success(GatewayClient.Answer(status: 200, body: status, bytes: json.bytes))
+            return .success(
+                GatewayClient.DecodedReply(status: 200, body: status, bytes: json.bytes)
+            )
         } catch {
             return .failure(error)
         }

@@ -191,7 +191,7 @@ final class InboxReader {
     var nextDeadline: ContinuousClock.Instant? { isFinished ? nil : polling.nextDeadline }
 
     /// Returns the next page if it has come; complains of messages that are missing before it.
-    func nextPage(limit: Int) throws(PingctlError) -> GatewayClient.Answer<MessagesBody>? {
+    func nextPage(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>? {
         if isFinished { return nil }
         if let count = newest {
             place = try NewestMessages(client: client, key: command.key).start(count: count)

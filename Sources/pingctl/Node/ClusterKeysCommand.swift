@@ -108,7 +108,7 @@ private struct KeyRotation {
 
     /// Shows one step; returns false if a member has not done it.
     private mutating func take(
-        _ answer: GatewayClient.Answer<ClusterKeysBody>,
+        _ answer: GatewayClient.DecodedReply<ClusterKeysBody>,
         _ step: String
     ) -> Bool {
         let (body, session) = (answer.body, session)
@@ -142,13 +142,13 @@ extension GatewayClient {
     private static let longestTimeout = Duration.seconds(60)
 
     /// Asks which member has which keys.
-    func allKeys() throws(PingctlError) -> Answer<ClusterKeysBody> { try askAll() }
+    func allKeys() throws(PingctlError) -> DecodedReply<ClusterKeysBody> { try askAll() }
 
     /// Installs or uses a key on all members.
     func changeAllKeys(
         uploading upload: Upload,
         _ scope: KeyScopeOptions? = nil
-    ) throws(PingctlError) -> Answer<ClusterKeysBody> {
+    ) throws(PingctlError) -> DecodedReply<ClusterKeysBody> {
         try askAll(uploading: upload, isForced: scope?.force ?? false)
     }
 
@@ -156,7 +156,7 @@ extension GatewayClient {
     func changeAllKeys(
         removing id: String,
         isForced: Bool = false
-    ) throws(PingctlError) -> Answer<ClusterKeysBody> {
+    ) throws(PingctlError) -> DecodedReply<ClusterKeysBody> {
         try askAll(method: "DELETE", id: id, isForced: isForced)
     }
 
@@ -165,7 +165,7 @@ extension GatewayClient {
         id: String? = nil,
         uploading upload: Upload? = nil,
         isForced: Bool = false
-    ) throws(PingctlError) -> Answer<ClusterKeysBody> {
+    ) throws(PingctlError) -> DecodedReply<ClusterKeysBody> {
         let patience = min(timeout, Self.longestTimeout)
         let query = QueryText([
             "id": id, "scope": "cluster", "force": isForced ? "true" : nil,
@@ -192,7 +192,7 @@ extension GatewayClient {
 
 extension CommandContext {
     /// Shows which member has which keys.
-    func showRings(_ answer: GatewayClient.Answer<ClusterKeysBody>) -> ExitStatus {
+    func showRings(_ answer: GatewayClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
         show(answer.bytes, listing: "members") {
             console.table(
                 ["MEMBER", "ENCRYPTS WITH", "ALSO HAS", "REMARK"],
@@ -211,7 +211,7 @@ extension CommandContext {
     }
 
     /// Shows what the members have made of a change, and what may cut one off later.
-    func showChanged(_ answer: GatewayClient.Answer<ClusterKeysBody>) -> ExitStatus {
+    func showChanged(_ answer: GatewayClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
         show(answer.bytes, listing: "members") {
             console.table(
                 ["MEMBER", "STATUS", "REMARK"],

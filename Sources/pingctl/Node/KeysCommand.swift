@@ -210,7 +210,7 @@ struct UseKeyCommand: NodeCommand {
 }
 
 extension CommandContext {
-    fileprivate func show(_ answer: GatewayClient.Answer<KeysBody>) {
+    fileprivate func show(_ answer: GatewayClient.DecodedReply<KeysBody>) {
         show(answer.bytes, listing: "keys") {
             console.table(
                 ["ID", "PRIMARY", "BITS"],
@@ -220,7 +220,7 @@ extension CommandContext {
     }
 
     /// Shows the keys after a change, and complains if the change does not last.
-    fileprivate func showChanged(_ answer: GatewayClient.Answer<KeysBody>) -> ExitStatus {
+    fileprivate func showChanged(_ answer: GatewayClient.DecodedReply<KeysBody>) -> ExitStatus {
         show(answer)
         if !answer.body.saved {
             console.complain(

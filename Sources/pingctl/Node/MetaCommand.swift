@@ -162,7 +162,7 @@ extension CommandContext {
     }
 
     /// Shows the node's tags, one a line, and the room for more.
-    fileprivate func show(_ answer: GatewayClient.Answer<MetaBody>) {
+    fileprivate func show(_ answer: GatewayClient.DecodedReply<MetaBody>) {
         show(answer.bytes) {
             let meta = answer.body
             var rows: [[Table.Cell]] = []

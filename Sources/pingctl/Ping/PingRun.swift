@@ -5,7 +5,7 @@ import GatewayAPI
 
 /// Sends pings through a node and reports the pongs, until there is nothing left to wait for.
 final class PingRun {
-    private struct Delivery {
+    private struct PingInFlight {
         let ping: PingTracker.Ping
         let transfer: Transfer
     }
@@ -21,7 +21,7 @@ final class PingRun {
     private let members: [String]
     private let console: Console
     private let follower: EventFollower
-    private var deliveries: [Delivery] = []
+    private var deliveries: [PingInFlight] = []
     private var round = 0
     /// `nil`: as soon as the stream of pongs is open.
     private var nextRound: ContinuousClock.Instant?
@@ -106,7 +106,7 @@ final class PingRun {
         var request = client.request(target, uploading: upload, waiting: GatewayClient.grace)
         request.toleratesRepetition = true
         tracker.send(ping, at: .now)
-        deliveries.append(Delivery(ping: ping, transfer: try client.pool.start(request)))
+        deliveries.append(PingInFlight(ping: ping, transfer: try client.pool.start(request)))
     }
 
     /// The members that a ping to all would go to.

@@ -114,13 +114,13 @@ struct Configuration: Sendable {
             )
         }
         let (alone, all) = (metadata(announcing: nil).count, announcedMetadata.count)
-        guard all <= TagText.limitBytes else {
-            let fits = alone <= TagText.limitBytes
+        guard all <= TagMetadata.limitBytes else {
+            let fits = alone <= TagMetadata.limitBytes
             throw refuse(
                 ["meta"],
                 "the tags have \(alone) bytes"
                     + (fits ? ", \(all) with those of pingd itself" : "")
-                    + "; the limit is \(TagText.limitBytes)"
+                    + "; the limit is \(TagMetadata.limitBytes)"
             )
         }
         if let impossible = nodeSettings.impossibleSetting {

@@ -43,11 +43,11 @@ enum IdentitySettings: SettingGroup {
 }
 
 /// What all nodes of a cluster have in common, and the node's tags.
-enum ClusterSettings: SettingGroup {
+enum ClusterSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("profile", \.profile, .choice("profile"))
             .help("Set of timings: lan, wan or local. (default: lan)"),
-        Setting("meta", \.tags, .list("key=value", TagText.metadata)).reloadable
+        Setting("meta", \.tags, .list("key=value", TagMetadata.metadata)).reloadable
             .help("A tag of this node that all members see; repeatable, 512 bytes together."),
         Setting("label", \.node.label, .value("text", label, text: { _ in "" }))
             .help("Name of the cluster. Only nodes with the same label talk to each other."),

@@ -98,7 +98,7 @@ extension Setting {
         IdentitySettings.settings, HTTPSettings.settings, TLSSettings.settings,
         HTTPLimitSettings.settings,
         ApplicationSettings.settings, MessageSettings.settings, JournalSettings.settings,
-        ClusterSettings.settings, HistorySettings.settings, ProtocolSettings.settings,
+        ClusterSettingGroup.settings, HistorySettings.settings, ProtocolSettings.settings,
         TuningSettings.settings, LogSettings.settings,
     ]
     .flatMap(\.self)

@@ -262,7 +262,7 @@ extension Permission {
 }
 
 /// Tags as metadata: one JSON object of strings, its keys sorted.
-enum TagText {
+enum TagMetadata {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
     /// The key of what pingd itself announces in the same object.

@@ -31,7 +31,7 @@ struct Daemon: Sendable {
     let keyringStore = KeyringStore()
 
     /// Returns after a signal or `POST /leave`, or if the node cannot start or join.
-    func run() async -> Result<ExitStatus, StartFailure> {
+    func run() async -> Result<DaemonExit, StartFailure> {
         do throws(StartFailure) {
             try await check()
             let journal = try openJournal()
@@ -44,7 +44,7 @@ struct Daemon: Sendable {
         }
     }
 
-    private func run(_ journal: JournalStore?) async -> Result<ExitStatus, StartFailure> {
+    private func run(_ journal: JournalStore?) async -> Result<DaemonExit, StartFailure> {
         do {
             let (node, gateway) = try await start(journal)
             let exitStatus = await attend(node, gateway)
@@ -186,7 +186,7 @@ struct Daemon: Sendable {
     }
 
     /// Handles events until one ends the program, and returns the exit code.
-    private func attend(_ node: Node, _ gateway: Gateway) async -> ExitStatus {
+    private func attend(_ node: Node, _ gateway: Gateway) async -> DaemonExit {
         if configuration.joinOnce {
             let (addresses, post) = (configuration.node.join, post)
             Task { post(.joinEnded(await node.join(addresses))) }

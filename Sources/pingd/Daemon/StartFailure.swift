@@ -8,7 +8,7 @@ import Memberlist
 struct StartFailure: Error, Equatable {
     /// One line, without the program's name.
     var sentence: String
-    var exitStatus: ExitStatus
+    var exitStatus: DaemonExit
     /// Whether this machine has no such address, which it may still get.
     var lacksAddress = false
 
@@ -28,7 +28,7 @@ extension StartFailure {
     }
 
     init(_ error: JournalError) {
-        let exitStatus: ExitStatus =
+        let exitStatus: DaemonExit =
             switch error {
             case .directory, .inUse, .newer, .foreign, .corrupt, .cannotOpen, .readOnly:
                 .configuration
@@ -38,7 +38,7 @@ extension StartFailure {
     }
 
     init(_ error: NodeStartError) {
-        let (flag, exitStatus): (String, ExitStatus) =
+        let (flag, exitStatus): (String, DaemonExit) =
             switch error {
             case .invalidName: (" (--name)", .configuration)
             case .invalidBindAddress, .addressInUse, .permissionDenied, .addressNotAvailable:
@@ -87,7 +87,7 @@ extension StartFailure {
 }
 
 /// The exit codes of pingd; those from 64 on are those of sysexits(3).
-enum ExitStatus: Int32 {
+enum DaemonExit: Int32 {
     case done = 0
     /// With `--join-once`, no node could be reached; with `--reload`, the node did not answer.
     case nobodyReached = 1
@@ -99,7 +99,7 @@ enum ExitStatus: Int32 {
     case configuration = 78
 }
 
-extension ExitStatus {
+extension DaemonExit {
     /// For `--help`.
     static let help = """
         EXIT CODES

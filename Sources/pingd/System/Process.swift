@@ -32,7 +32,7 @@ enum StandardError {
 }
 
 /// Text for standard output that is the whole purpose of a run, like the version.
-enum Answer {
+enum StandardOutput {
     /// Prints the text and a line break; a reader that has seen enough may close its end.
     static func write(_ text: String) throws(StartFailure) {
         do throws(OutputFile.Failure) {
@@ -76,7 +76,7 @@ enum ProcessFiles {
 
 /// Processes that another process has left behind, and which the kernel gives to process 1 of a
 /// container.
-enum Orphans {
+enum OrphanReaper {
     /// Lets the kernel remove orphans that have ended, if this process is given any.
     ///
     /// Otherwise they would stay as zombies until no process can be started. The exit codes are

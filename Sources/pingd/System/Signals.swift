@@ -71,7 +71,7 @@ enum ProgramPhase: Equatable, Sendable {
         switch self {
         case .checking: return .end(exitCode: 128 + signal)
         case _ where signal == SIGHUP: return .reload
-        case .starting: return .end(exitCode: ExitStatus.done.rawValue)
+        case .starting: return .end(exitCode: DaemonExit.done.rawValue)
         case .running:
             self = .leaving
             return .leave

@@ -5,7 +5,7 @@ import Serf
 import Wire
 
 /// Encodes and decodes packets and streams in the form of `ClusterSettings.form`.
-struct Framing: Sendable {
+struct SimulatedFraming: Sendable {
     let form: MessageForm
     private static let label = Array("simulated".utf8)
     private let packets: PacketEncoder

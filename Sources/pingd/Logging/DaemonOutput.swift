@@ -10,7 +10,7 @@ import Terminal
 /// The log on standard error, and the transcript of the ping/pong game on standard output.
 ///
 /// A slow reader of either does not block the threads that write.
-struct Output: Sendable {
+struct DaemonOutput: Sendable {
     let logger: Logger
     private let log: LineWriter
     private let transcript: LineWriter

@@ -7,7 +7,7 @@ import Membership
 /// Future events, the earliest first; events at the same time in order of insertion.
 ///
 /// The heap holds only the indices of the events, so that the events do not move.
-struct EventQueue {
+struct EventSchedule {
     private struct Entry: Comparable {
         let at: Instant
         let number: UInt64
@@ -50,7 +50,7 @@ enum Event {
     case start(Int)
     /// The node's participant has reached a deadline.
     case wake(Int)
-    case delivery(Delivery, to: Int)
+    case delivery(IncomingTraffic, to: Int)
     /// The node checks whether to dial its join list.
     case rejoin(Int, life: Int)
     /// A slow node's window opens or closes.

@@ -3,7 +3,7 @@
 /// A structure of protocol §4: a map of named fields, or an array in declaration order.
 ///
 /// No known peer sends the array.
-protocol MessageBody {
+protocol WireStructure {
     /// All fields zero: the values of fields that are not sent.
     static var zero: Self { get }
 
@@ -17,7 +17,7 @@ protocol MessageBody {
     func write(to writer: inout MessagePackWriter)
 }
 
-extension MessageBody {
+extension WireStructure {
     /// The type byte and the map.
     func encoded(as type: MessageType) -> [UInt8] {
         var writer = MessagePackWriter(type)
