@@ -84,7 +84,8 @@ let edges: [Target] = [
         dependencies: [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging, deque,
+            "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging,
+            deque,
         ],
         plugins: ["EmbedFiles"]
     ),

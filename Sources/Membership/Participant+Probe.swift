@@ -89,9 +89,9 @@ extension Participant {
 
     /// Removes members that were dead or left for `gossipToTheDeadTime` (protocol §8.7).
     private mutating func reap(at now: Instant) {
-        let patience = settings.gossipToTheDeadTime
+        let retention = settings.gossipToTheDeadTime
         let gone = table.remove { member in
-            (member.state == .dead || member.state == .left) && now - member.since > patience
+            (member.state == .dead || member.state == .left) && now - member.since > retention
         }
         for name in gone {
             accusationsRepeated.remove(name)

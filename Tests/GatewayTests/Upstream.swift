@@ -53,10 +53,10 @@ final class Upstream: Sendable {
     private static func add(to router: inout Router, _ box: Box) {
         router.onStreamed("/echo", for: .open) { request, passage in
             box.note(request)
-            return .open(patience: .seconds(60), Echo(passage, request).hear)
+            return .open(timeout: .seconds(60), Echo(passage, request).hear)
         }
         router.onStreamed("/zeros", for: .open) { request, passage in
-            .open(patience: .seconds(60), Zeros(passage, Int(request.rawQuery ?? "0") ?? 0).hear)
+            .open(timeout: .seconds(60), Zeros(passage, Int(request.rawQuery ?? "0") ?? 0).hear)
         }
         router.onStreamed("/events", for: .open) { request, passage in
             box.note(request)
@@ -64,19 +64,19 @@ final class Upstream: Sendable {
                 .begin(Response(fields: ["Content-Type": "text/event-stream"]), length: nil)
             )
             box.upstream.withLock { $0 }?.events.withLock { $0 = passage }
-            return .open(patience: .seconds(60)) { event in
+            return .open(timeout: .seconds(60)) { event in
                 if event == .left { box.upstream.withLock { $0 }?.left.add() }
             }
         }
         router.onStreamed("/sips", for: .open) { _, passage in
             let sips = Sips(passage)
             box.upstream.withLock { $0 }?.sips.withLock { $0 = sips }
-            return .open(patience: .seconds(60), sips.hear)
+            return .open(timeout: .seconds(60), sips.hear)
         }
         router.onStreamed("/never", for: .open) { request, passage in
             box.note(request)
             passage.perform(.want(1))
-            return .open(patience: .seconds(60)) { event in
+            return .open(timeout: .seconds(60)) { event in
                 if event == .left { box.upstream.withLock { $0 }?.left.add() }
             }
         }
@@ -85,7 +85,7 @@ final class Upstream: Sendable {
                 .begin(Response(), length: request.rawQuery.flatMap { Int($0) }),
                 .write(ArraySlice("half".utf8)), .fail,
             ])
-            return .open(patience: .seconds(60)) { _ in }
+            return .open(timeout: .seconds(60)) { _ in }
         }
         // Answers with the fields of the query.
         router.onStreamed("/fields", for: .open) { request, _ in
@@ -108,7 +108,7 @@ final class Upstream: Sendable {
                 .upgrade(Response(.switchingProtocols, fields: fields), idle: .seconds(60)),
                 .want(128 * 1024),
             ])
-            return .open(patience: .seconds(60)) { event in
+            return .open(timeout: .seconds(60)) { event in
                 switch event {
                 case .content(let bytes): passage.perform(.write(bytes[...]))
                 case .end:

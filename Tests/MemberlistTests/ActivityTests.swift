@@ -14,7 +14,7 @@ import Testing
     {
         let heard = Mutex<[NodeActivity]>([])
         let delegate = TestDelegate(activities: { activity in heard.withLock { $0.append(activity) }
-            })
+        })
         let first = try await Cluster.node("first", delegate: delegate)
         let second = try await Cluster.node("second")
         try await second.joins(first)

@@ -112,10 +112,10 @@ import Wire
         let wrong = [10, 0, 0, 0, 60] + [UInt8](repeating: 1, count: 60)
         var tries = 0
         while try await value("quarantines", of: node) == 0, tries < 1_000 {
-            for _ in 0..<Quarantine.patience {
+            for _ in 0..<Quarantine.burst {
                 _ = try HostilePeer.converse(port: port, wrong, from: stranger)
             }
-            tries += Quarantine.patience
+            tries += Quarantine.burst
         }
         #expect(try await value("quarantines", of: node) == 1)
     }

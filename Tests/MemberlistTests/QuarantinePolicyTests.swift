@@ -25,7 +25,7 @@ import Wire
     }
 
     private func flood(_ quarantine: inout Quarantine, _ source: AddressBytes, at now: Instant) {
-        for _ in 0..<Quarantine.patience { _ = quarantine.note(source, at: now) }
+        for _ in 0..<Quarantine.burst { _ = quarantine.note(source, at: now) }
         #expect(quarantine.holds(source, at: now))
     }
 

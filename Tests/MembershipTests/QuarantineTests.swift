@@ -24,10 +24,10 @@ import Wire
         }
     }
 
-    @Test func `patience ends, and comes back when the term is over`() {
+    @Test func `burst ends, and comes back when the term is over`() {
         var quarantine = Quarantine()
         #expect(quarantine.isEmpty)
-        #expect(note(Quarantine.patience - 1, stranger, &quarantine, at: .origin) == 0)
+        #expect(note(Quarantine.burst - 1, stranger, &quarantine, at: .origin) == 0)
         #expect(!quarantine.holds(stranger, at: .origin))
         #expect(note(1, stranger, &quarantine, at: .origin) == 1)
         #expect(quarantine.holds(stranger, at: .origin))
@@ -39,7 +39,7 @@ import Wire
         #expect(!quarantine.holds(stranger, at: end))
         #expect(quarantine.quarantined(at: end) == 0)
         // Only half of it is back at once.
-        #expect(note(Quarantine.patience / 2 - 1, stranger, &quarantine, at: end) == 0)
+        #expect(note(Quarantine.burst / 2 - 1, stranger, &quarantine, at: end) == 0)
         #expect(note(1, stranger, &quarantine, at: end) == 1)
         #expect(quarantine.holds(stranger, at: end))
     }
@@ -49,7 +49,7 @@ import Wire
         func check(_ count: Int, at now: Instant) -> Int {
             (0..<count).count { _ in quarantine.note(stranger, .foreign, at: now) }
         }
-        #expect(check(16 * Quarantine.patience - 1, at: .origin) == 0)
+        #expect(check(16 * Quarantine.burst - 1, at: .origin) == 0)
         #expect(check(1, at: .origin) == 1)
         #expect(quarantine.holds(stranger, at: .origin))
         // Ten health checks a second, for ever.
@@ -62,7 +62,7 @@ import Wire
 
     @Test func `what is said in quarantine does not prolong it`() {
         var quarantine = Quarantine()
-        _ = note(Quarantine.patience, stranger, &quarantine, at: .origin)
+        _ = note(Quarantine.burst, stranger, &quarantine, at: .origin)
         let end = Instant.origin + Quarantine.term
         #expect(note(1_000, stranger, &quarantine, at: end - .seconds(1)) == 0)
         #expect(!quarantine.holds(stranger, at: end))
@@ -85,13 +85,13 @@ import Wire
     @Test func `an IPv4 address is one source however written, half an IPv6 address is one`() {
         var quarantine = Quarantine()
         let mapped = AddressBytes(ipv6High: 0, low: 0xFFFF_C000_0201)
-        _ = note(Quarantine.patience, mapped, &quarantine, at: .origin)
+        _ = note(Quarantine.burst, mapped, &quarantine, at: .origin)
         #expect(quarantine.holds(stranger, at: .origin))
 
         let one = AddressBytes(ipv6High: 0x2001_0DB8_0000_0001, low: 1)
         let neighbour = AddressBytes(ipv6High: 0x2001_0DB8_0000_0001, low: .max)
         let other = AddressBytes(ipv6High: 0x2001_0DB8_0000_0002, low: 1)
-        _ = note(Quarantine.patience, one, &quarantine, at: .origin)
+        _ = note(Quarantine.burst, one, &quarantine, at: .origin)
         #expect(quarantine.holds(neighbour, at: .origin))
         #expect(!quarantine.holds(other, at: .origin))
     }
@@ -99,7 +99,7 @@ import Wire
     @Test func `a flood of forged sources is bounded and frees nobody`() {
         var quarantine = Quarantine()
         var random = SplitMix64(seed: 7)
-        _ = note(Quarantine.patience, stranger, &quarantine, at: .origin)
+        _ = note(Quarantine.burst, stranger, &quarantine, at: .origin)
         for _ in 0..<20_000 {
             let number = UInt32(truncatingIfNeeded: random.next())
             let forged = AddressBytes(
@@ -121,7 +121,7 @@ import Wire
             AddressBytes(10, 1, UInt8(number >> 8), UInt8(number & 0xFF))
         }
         for number in 0..<Quarantine.capacity {
-            for _ in 0..<Quarantine.patience {
+            for _ in 0..<Quarantine.burst {
                 _ = quarantine.note(source(number), at: .origin)
             }
         }
@@ -129,18 +129,18 @@ import Wire
         #expect(note(1_000, stranger, &quarantine, at: .origin) == 0)
         // When their time is up, there is a place again.
         let later = Instant.origin + Quarantine.term
-        #expect(note(Quarantine.patience, stranger, &quarantine, at: later) == 1)
+        #expect(note(Quarantine.burst, stranger, &quarantine, at: later) == 1)
         #expect(quarantine.count == Quarantine.capacity)
         quarantine.checkInvariants()
     }
 
-    @Test func `who is released has all patience again`() {
+    @Test func `who is released has all burst again`() {
         var quarantine = Quarantine()
-        _ = note(Quarantine.patience, stranger, &quarantine, at: .origin)
+        _ = note(Quarantine.burst, stranger, &quarantine, at: .origin)
         quarantine.release(stranger)
         quarantine.checkInvariants()
         #expect(quarantine.isEmpty)
-        #expect(note(Quarantine.patience - 1, stranger, &quarantine, at: .origin) == 0)
+        #expect(note(Quarantine.burst - 1, stranger, &quarantine, at: .origin) == 0)
         quarantine.releaseAll()
         #expect(quarantine.isEmpty)
     }

@@ -26,7 +26,9 @@ import Testing
         "Counting": [],
         "PrometheusText": ["CoreMetrics"],
         "Reactor": ["CLinux", "Glibc", "Determinism", "HeapModule"],
-        "Journal": ["CSQLite", "Reactor", "Counting", "Determinism", "DequeModule", "Glibc", "TextForms"],
+        "Journal": [
+            "CSQLite", "Reactor", "Counting", "Determinism", "DequeModule", "Glibc", "TextForms",
+        ],
         "Memberlist": [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
             "Reactor", "Logging", "Metrics", "CoreMetrics", "Counting", "DequeModule", "Glibc",

@@ -164,7 +164,7 @@ import Testing
     }
 
     @Test func `a pong belongs to the member that was sent one less`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         let (one, other) = (ping("node2", 1, 10), ping("node3", 1, 20))
         tracker.send(one, at: begin)
         tracker.send(other, at: begin)
@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test func `what cannot be attributed is counted, and given to nobody`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         let one = ping("node2", 1, 10)
         tracker.send(one, at: begin)
         for value in [10, 12, 0, .max] as [UInt64] {
@@ -195,14 +195,14 @@ import Testing
     }
 
     @Test func `the value after the last is zero, as for the members`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         let last = ping("node2", 1, .max)
         tracker.send(last, at: begin)
         #expect(tracker.receive(0, from: nil, at: begin) == .answer(last, after: .zero))
     }
 
     @Test func `a missing pong is told once, and still counts when it comes`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         let one = ping("node2", 1, 10)
         tracker.send(one, at: begin)
         #expect(tracker.nextDeadline == begin + .seconds(2))
@@ -216,7 +216,7 @@ import Testing
     }
 
     @Test func `what could not be sent is lost, and no pong of it is awaited`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         let one = ping("node2", 1, 10)
         tracker.send(one, at: begin)
         tracker.fail(one)
@@ -231,7 +231,7 @@ import Testing
     }
 
     @Test func `a run of days remembers minutes`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         for second in 0..<4_000 {
             let (now, value) = (begin + .seconds(second), UInt64(second * 10))
             tracker.send(ping("node2", second, value), at: now)
@@ -275,7 +275,7 @@ import Testing
     }
 
     @Test func `everybody, somebody or nobody answered`() {
-        var tracker = PingTracker(patience: .seconds(2))
+        var tracker = PingTracker(timeout: .seconds(2))
         tracker.send(ping("node2", 1, 10), at: begin)
         tracker.send(ping("node3", 1, 20), at: begin)
         #expect(PingReport(tracker: tracker, elapsed: .zero).exitStatus == .no)

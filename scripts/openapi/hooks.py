@@ -101,7 +101,7 @@ def filter_case(context, case):
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    """Waits are short here: what is looked at is the answer, not the patience. Parameters of /send
+    """Waits are short here: what is looked at is the answer, not the waiting. Parameters of /send
     are for bodies that are not JSON. Only a packet may be empty."""
     if case.path == "/events":
         # A stream has no end: it is read until it is silent for so long, or 20 events have come.

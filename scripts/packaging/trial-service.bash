@@ -72,7 +72,7 @@ say "is started again when it stalls"
 echo 'profile: fast' >> $settings
 ! systemctl restart pingd 2> /dev/null || fail 'it starts with wrong settings'
 [[ $(property ExecMainStatus) == 78 ]] || fail "wrong settings are $(property ExecMainStatus)"
-# Longer than systemd's own patience, which is five starts in 10 s.
+# Longer than systemd's own limit, which is five starts in 10 s.
 sleep 15
 sed -i '/profile/d' $settings
 wait_until 20 pingctl health || fail 'it stays away after its settings were corrected'

@@ -14,13 +14,13 @@ let token = null;
 try { token = sessionStorage.getItem(KEEP); } catch { /* The token is then kept in memory only. */ }
 
 /* Sends a request. Paths are relative, because a proxy may serve the page below a prefix. */
-const ask = async (path, { patience = 5000, signal, headers = {}, streamed = false,
+const ask = async (path, { timeout = 5000, signal, headers = {}, streamed = false,
   ...rest } = {}) => {
   const limit = new AbortController();
   const stop = () => limit.abort(signal.reason);
   if (signal?.aborted) throw signal.reason;
   signal?.addEventListener("abort", stop);
-  const timer = setTimeout(() => limit.abort(new Error("The node does not respond.")), patience);
+  const timer = setTimeout(() => limit.abort(new Error("The node does not respond.")), timeout);
   try {
     const response = await fetch(path, {
       ...rest, cache: "no-store", credentials: "omit", redirect: "error", signal: limit.signal,
@@ -54,7 +54,7 @@ const askIfThere = async (path, signal) => {
   const route = path.replace(/[/?].*/, "");
   if (absent.has(route)) return null;
   try {
-    return (await ask(path, { signal, patience: 10000 })).body;
+    return (await ask(path, { signal, timeout: 10000 })).body;
   } catch (error) {
     if (signal?.aborted || error?.status === 401) throw error;
     if ([403, 404, 405, 501].includes(error?.status) && !path.includes("/")) absent.add(route);

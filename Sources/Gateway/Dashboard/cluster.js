@@ -29,7 +29,7 @@ const loadMembers = signal => fetching ??= (async () => {
   changedMeanwhile = [];
   const begun = performance.now();
   try {
-    const answer = await ask("members", { signal, patience: 20000,
+    const answer = await ask("members", { signal, timeout: 20000,
       headers: tag === null ? {} : { "If-None-Match": tag } });
     fetchTime = performance.now() - begun;
     asOf = Date.now();

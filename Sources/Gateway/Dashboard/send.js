@@ -73,7 +73,7 @@ form.addEventListener("submit", async event => {
   }
   $("send-button").disabled = true;
   try {
-    const { body: result } = await ask("send", { method: "POST", body, patience: 20000,
+    const { body: result } = await ask("send", { method: "POST", body, timeout: 20000,
       headers: { "Content-Type": "application/json" } });
     accept(`Sent to ${number(result.sent)} of ${plural(result.sent + result.failed, "member")}.`,
       result.results);

@@ -35,7 +35,7 @@ struct BackupRoute: Sendable {
         guard request.method != .head else {
             // Without a copy its length is unknown, and so must not be sent (RFC 9110 §8.6).
             client.perform(.begin(Response(fields: Self.fields), length: nil))
-            return .open(patience: .seconds(5)) { _ in }
+            return .open(timeout: .seconds(5)) { _ in }
         }
         let backup: JournalBackup?
         do throws(JournalError) {
@@ -46,7 +46,7 @@ struct BackupRoute: Sendable {
         guard let backup else { throw .backupUnderWay }
         let download = BackupDownload(backup, client)
         download.start(Response(fields: Self.fields))
-        return .open(patience: journal.limits.backupTime) { download.receive($0) }
+        return .open(timeout: journal.limits.backupTime) { download.receive($0) }
     }
 }
 

@@ -35,7 +35,7 @@ extension NodeServices {
             access: access,
             heads: ProxyHead(name: access.roster.localName),
             takesTokens: admission.takesTokens,
-            patience: proxy?.patience ?? .seconds(65),
+            timeout: proxy?.responseTimeout ?? .seconds(65),
             counts: proxyCounts,
             upgrades: upgrades
         )

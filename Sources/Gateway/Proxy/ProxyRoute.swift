@@ -24,7 +24,7 @@ struct ProxyRoute: Sendable {
     /// Whether `Authorization` is a token for this gateway, which the application must not see.
     let takesTokens: @Sendable () -> Bool
     /// How long nothing may happen before the response begins.
-    let patience: Duration
+    let timeout: Duration
     let counts: ProxyCounts
     let upgrades: UpgradeLimit
 
@@ -74,7 +74,7 @@ struct ProxyRoute: Sendable {
             upgrade: place
         )
         ingress.start(bytes, by: access.node.call)
-        return .open(patience: patience) { ingress.receive($0) }
+        return .open(timeout: timeout) { ingress.receive($0) }
     }
 
     private func checkScope(_ request: Request) throws(Problem) {

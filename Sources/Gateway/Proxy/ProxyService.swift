@@ -72,7 +72,7 @@ package final class ProxyService: Sendable {
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
-    var patience: Duration { settings.timeout + .seconds(5) }
+    var responseTimeout: Duration { settings.timeout + .seconds(5) }
 
     package func stop() { upstream?.stop() }
 

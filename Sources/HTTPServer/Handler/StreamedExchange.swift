@@ -66,7 +66,7 @@ package enum StreamedEvent: Equatable, Sendable {
     case end(trailers: HeaderFields)
     /// The socket has taken this many more bytes of the response's content.
     case taken(Int)
-    /// The response has not begun, and the body has made no progress, for `patience`; or an
+    /// The response has not begun, and the body has made no progress, for `timeout`; or an
     /// upgraded connection has been idle.
     case overdue
     /// The client has disconnected, or its body is malformed; the last event.
@@ -78,8 +78,8 @@ package enum StreamedReply: Sendable {
     case now(Response)
     /// The listener gets the events of the request.
     ///
-    /// `patience` limits the time without progress before the response begins.
-    case open(patience: Duration, _ listener: @Sendable (StreamedEvent) -> Void)
+    /// `timeout` limits the time without progress before the response begins.
+    case open(timeout: Duration, _ listener: @Sendable (StreamedEvent) -> Void)
 }
 
 /// Handles one request whose body arrives later; its `Request.body` is empty.

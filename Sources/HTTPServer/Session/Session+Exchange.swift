@@ -10,8 +10,8 @@ extension Session {
         switch consume reply {
         case .now(let response):
             return respond(response, note)
-        case .open(let patience, let listener):
-            exchange = ActiveExchange(listener, note, patience: patience, at: now)
+        case .open(let timeout, let listener):
+            exchange = ActiveExchange(listener, note, timeout: timeout, at: now)
             return .wait
         }
     }
@@ -147,7 +147,7 @@ extension Session {
 final class ActiveExchange {
     let listener: @Sendable (StreamedEvent) -> Void
     let note: RequestNote
-    private var patience: Duration
+    private var timeout: Duration
     private var isUpgraded = false
     /// The time of the next `overdue`; `nil` once a response over HTTP has begun.
     var deadline: Instant?
@@ -160,23 +160,23 @@ final class ActiveExchange {
     init(
         _ listener: @escaping @Sendable (StreamedEvent) -> Void,
         _ note: RequestNote,
-        patience: Duration,
+        timeout: Duration,
         at now: Instant
     ) {
         self.listener = listener
         self.note = note
-        self.patience = patience
-        deadline = now + patience
+        self.timeout = timeout
+        deadline = now + timeout
     }
 
     func progress(at now: Instant) {
-        if !hasBegun || isUpgraded { deadline = now + patience }
+        if !hasBegun || isUpgraded { deadline = now + timeout }
     }
 
     /// Expects the bytes of another protocol instead of a body.
     func upgrade(idle: Duration, at now: Instant) {
         (hasBegun, hasEnded, isUpgraded) = (true, false, true)
-        patience = idle
+        timeout = idle
         progress(at: now)
     }
 }

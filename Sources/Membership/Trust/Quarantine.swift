@@ -5,7 +5,7 @@ package import Wire
 
 /// Finds sources that send too many malformed messages, and names them for a while.
 ///
-/// Each source has `patience` tokens. A malformed message takes one, and every `recovery` gives one
+/// Each source has `burst` tokens. A malformed message takes one, and every `recovery` gives one
 /// back; a source without tokens is in quarantine for `term`. A message of another protocol takes
 /// only a part of a token: members may share their address with a health check. A source is an IPv4
 /// address, or the first half of an IPv6 address, because one user often has all addresses behind
@@ -15,7 +15,7 @@ package import Wire
 /// driver decides what quarantine means: the source of a packet is easily forged.
 package struct Quarantine: Sendable {
     /// Malformed messages at once that a source may send.
-    package static let patience = 64
+    package static let burst = 64
     /// How long it takes to forget one of them.
     package static let recovery = Duration.seconds(1)
     /// How long a source stays in quarantine.
@@ -26,7 +26,7 @@ package struct Quarantine: Sendable {
     /// not keep others out, and so few that a flood of forged sources costs little.
     private static let attempts = 8
     /// The tokens of a source, in parts.
-    private static let allParts = patience * Weight.malformed.rawValue
+    private static let allParts = burst * Weight.malformed.rawValue
 
     /// What a message takes from its source, in parts of a token.
     package enum Weight: Int {
@@ -84,7 +84,7 @@ package struct Quarantine: Sendable {
         let recovered = (now - record.since).nanoseconds / Self.recovery.nanoseconds
         if recovered > 0 {
             let missing = Self.allParts - record.left
-            let parts = min(Self.patience, Int(recovered)) * Weight.malformed.rawValue
+            let parts = min(Self.burst, Int(recovered)) * Weight.malformed.rawValue
             record.left += min(missing, parts)
             record.since = now
         }

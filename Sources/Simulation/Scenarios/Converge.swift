@@ -17,7 +17,7 @@ package struct ConvergeScenario: Equatable, Sendable {
     private static let rest = Duration.seconds(5)
     private static let pace = Duration.seconds(3)
     /// How long to wait after the last crash; among 10,000 members a suspicion lasts up to 96 s.
-    private static let patience = Duration.seconds(110)
+    private static let timeLimit = Duration.seconds(110)
 
     package init() {}
 
@@ -51,7 +51,7 @@ package struct ConvergeScenario: Equatable, Sendable {
             cluster.apply(.crash(crashed))
             crashes.append(cluster.now)
         }
-        let end = cluster.now + Self.patience
+        let end = cluster.now + Self.timeLimit
         while cluster.now < end, cluster.checker.violations.isEmpty,
             crashing.contains(where: { cluster.countUnaware(of: $0) > 0 })
         {

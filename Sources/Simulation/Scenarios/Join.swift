@@ -21,7 +21,7 @@ package struct JoinScenario: Equatable, Sendable {
     /// The time within which the nodes start.
     package var startSpread: Duration = .seconds(30)
     /// How long to wait until all see all, and then until all know of the crash.
-    package var patience: Duration = .seconds(1_800)
+    package var timeLimit: Duration = .seconds(1_800)
 
     package init() {}
 
@@ -74,7 +74,7 @@ package struct JoinScenario: Equatable, Sendable {
         _ cluster: inout Cluster,
         until isReached: (inout Cluster) -> Bool
     ) -> Instant? {
-        let end = cluster.now + patience
+        let end = cluster.now + timeLimit
         while cluster.now < end, cluster.checker.violations.isEmpty {
             cluster.run(to: cluster.now + .milliseconds(500))
             if isReached(&cluster) { return cluster.now }

@@ -92,7 +92,7 @@ package struct LifeguardDetection: Equatable, Sendable {
 
     package var nodes = 128
     package var parts = LifeguardParts.all
-    private static let patience = Duration.seconds(120)
+    private static let timeLimit = Duration.seconds(120)
 
     package init() {}
 
@@ -104,7 +104,7 @@ package struct LifeguardDetection: Equatable, Sendable {
         cluster.run(to: crash)
         let victim = nodes - 1
         cluster.apply(.crash(victim))
-        while cluster.now < crash + Self.patience {
+        while cluster.now < crash + Self.timeLimit {
             cluster.run(to: cluster.now + .seconds(1))
             let verdicts = cluster.changes.filter { change in
                 change.kind == .died && change.subject == victim && change.at >= crash

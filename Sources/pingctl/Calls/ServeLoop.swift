@@ -32,7 +32,7 @@ final class ServeLoop {
     }
 
     /// How long the node holds a request while no call comes.
-    private static let patience = Duration.seconds(30)
+    private static let pollTimeout = Duration.seconds(30)
     /// Largest reply that is offered to the node, which has a limit of its own.
     private static let replyLimitBytes = MessageOptions.fileLimitBytes
 
@@ -88,9 +88,9 @@ final class ServeLoop {
         try advanceJobs()
         try finishReplies()
         guard mayAsk else { return }
-        let target = options.leasing.target(work, names, waiting: Self.patience)
+        let target = options.leasing.target(work, names, waiting: Self.pollTimeout)
         let (client, work) = (client, work)
-        let call = try polling.advance(client.request(target, waiting: Self.patience)) {
+        let call = try polling.advance(client.request(target, waiting: Self.pollTimeout)) {
             reply throws(PingctlError) in
             // The outer optional is `nil` before the answer, the inner one if it holds no call.
             try client.work(work, in: reply)

@@ -200,7 +200,7 @@ struct MembersCommand: GatewayCommand {
         _ session: CommandContext
     ) throws(PingctlError) {
         // A screen is drawn every second, so that it soon fits a window that has changed.
-        let patience = Duration.seconds(isDrawn ? 1 : 30)
+        let pollTimeout = Duration.seconds(isDrawn ? 1 : 30)
         client.pool.output = session.console
         var reconnection = staying.reconnection(session.console)
         reconnection.succeed()
@@ -213,8 +213,8 @@ struct MembersCommand: GatewayCommand {
             }
             var query = filter
             query.append("after", "\(last.version)")
-            query.append("wait", patience.text)
-            let request = client.request("/members" + query.text, waiting: patience)
+            query.append("wait", pollTimeout.text)
+            let request = client.request("/members" + query.text, waiting: pollTimeout)
             guard let answer = try polling.next(request, for: MembersBody.self) else { return }
             if answer.body.version == last.version {
                 polling.slowDown()

@@ -68,7 +68,7 @@ enum MemberNames {
 /// Asks a running node for a shell that completes a word.
 enum NodeCompletion {
     /// How long completion may keep a person waiting.
-    private static let patience = Duration.seconds(1)
+    private static let completionTimeout = Duration.seconds(1)
     /// Options that say which node to ask.
     private static let options = ["--url", "--context", "--token-file", "--cacert", "--proxy"]
 
@@ -79,7 +79,7 @@ enum NodeCompletion {
         on words: [String]
     ) -> Body? {
         guard var connection = try? ConnectionOptions.parse(arguments(words)) else { return nil }
-        connection.givenTimeout = patience
+        connection.givenTimeout = completionTimeout
         let environment = ProcessInfo.processInfo.environment
         let client = try? connection.client(environment: environment)
         return try? client?.ask(target, for: type).body

@@ -109,7 +109,7 @@ struct Reachability {
     }
 
     /// Missed probes that make a member silent: a single packet may be lost.
-    private static let patience = 2
+    private static let missLimit = 2
 
     /// By name.
     private(set) var findings: [String: Finding]
@@ -131,7 +131,7 @@ struct Reachability {
         findings.values.count { finding in
             switch finding {
             case .answered: true
-            case .missed(let count): count >= Self.patience
+            case .missed(let count): count >= Self.missLimit
             }
         }
     }

@@ -19,7 +19,7 @@ struct WaitCommand: GatewayCommand {
     )
 
     /// The longest time for which a node is asked to hold a request.
-    private static let patience = Duration.seconds(30)
+    private static let pollTimeout = Duration.seconds(30)
 
     @Option(
         help: ArgumentHelp(
@@ -73,7 +73,7 @@ struct WaitCommand: GatewayCommand {
             version = answer.body.version
             query = QueryText([
                 "state": "alive", "after": "\(answer.body.version)",
-                "wait": min(rest, Self.patience).text,
+                "wait": min(rest, Self.pollTimeout).text,
             ])
         }
     }

@@ -121,14 +121,14 @@ struct GatewayClient {
 
 extension GatewayClient {
     /// How long `firstAnswering` waits for each node.
-    private static let patience = Duration.seconds(2)
+    private static let shortTimeout = Duration.seconds(2)
 
     /// Returns the first client whose node answers anything at all; the last one is not tried.
     static func firstAnswering(_ clients: [GatewayClient]) -> GatewayClient {
         for client in clients.dropLast() {
             var request = client.request("/healthz")
-            request.timeout = min(client.timeout, patience)
-            request.connectTimeout = min(client.timeout, patience)
+            request.timeout = min(client.timeout, shortTimeout)
+            request.connectTimeout = min(client.timeout, shortTimeout)
             if (try? client.pool.perform(request)) != nil { return client }
         }
         return clients[clients.count - 1]

@@ -61,7 +61,7 @@ struct ConsumeCommand: TableCommand {
     var connection: ConnectionOptions
 
     /// How long the node holds a request while no message comes.
-    private static let patience = Duration.seconds(30)
+    private static let pollTimeout = Duration.seconds(30)
     /// Messages that are shown and acknowledged at a time.
     private static let pageLimit = 100
 
@@ -81,9 +81,9 @@ struct ConsumeCommand: TableCommand {
         while left > 0 {
             let target = consumer.target(
                 limit: command.isEmpty ? min(left, Self.pageLimit) : 1,
-                wait: drain ? nil : Self.patience
+                wait: drain ? nil : Self.pollTimeout
             )
-            let request = client.request(target, waiting: drain ? .zero : Self.patience)
+            let request = client.request(target, waiting: drain ? .zero : Self.pollTimeout)
             guard let page = try polling.next(request, for: LeaseBody.self) else { break }
             for sentence in page.body.missed { session.console.complain(sentence) }
             let messages = page.body.messages

@@ -153,7 +153,7 @@ struct MessagesCommand: TableCommand {
 /// Reads the inbox of one node page by page, over breaks of the connection.
 final class InboxReader {
     /// How long the node holds a request while no message comes.
-    private static let patience = Duration.seconds(30)
+    private static let pollTimeout = Duration.seconds(30)
     /// The most that a node gives at once.
     static let pageLimit = 1_000
 
@@ -197,7 +197,7 @@ final class InboxReader {
             place = try NewestMessages(client: client, key: command.key).start(count: count)
             newest = nil
         }
-        let wait = command.follow ? Self.patience : nil
+        let wait = command.follow ? Self.pollTimeout : nil
         let query = QueryText([
             "after": place.map { "\($0)" }, "limit": "\(min(limit, Self.pageLimit))",
             "key": command.key, "wait": wait?.text,

@@ -166,10 +166,10 @@ extension GatewayClient {
         uploading upload: Upload? = nil,
         isForced: Bool = false
     ) throws(PingctlError) -> DecodedReply<ClusterKeysBody> {
-        let patience = min(timeout, Self.longestTimeout)
+        let memberTimeout = min(timeout, Self.longestTimeout)
         let query = QueryText([
             "id": id, "scope": "cluster", "force": isForced ? "true" : nil,
-            "timeout": patience.text,
+            "timeout": memberTimeout.text,
         ])
         do throws(PingctlError) {
             // The node asks its members twice.
@@ -178,7 +178,7 @@ extension GatewayClient {
                 method: method,
                 uploading: upload,
                 for: ClusterKeysBody.self,
-                waiting: patience + Self.grace * 2
+                waiting: memberTimeout + Self.grace * 2
             )
         } catch {
             // The first release of pingd refuses the parameters.

@@ -110,7 +110,7 @@ struct Console {
 ///
 /// It is shown on terminals only, and after a second.
 struct ProgressBar {
-    private static let patience = Duration.seconds(1)
+    private static let delay = Duration.seconds(1)
     private static let interval = Duration.milliseconds(100)
 
     /// Longest line: a smaller window would break a longer one, and leave a part of it behind.
@@ -134,7 +134,7 @@ struct ProgressBar {
     mutating func show(_ done: Int, of total: Int) {
         let now = ContinuousClock.now
         let elapsed = begin.duration(to: now)
-        guard isShown, elapsed > Self.patience else { return }
+        guard isShown, elapsed > Self.delay else { return }
         if let drawnAt, drawnAt.duration(to: now) < Self.interval { return }
         drawnAt = now
         let columns = Console.size(of: STDERR_FILENO).columns ?? 80

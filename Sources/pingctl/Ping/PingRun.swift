@@ -42,7 +42,7 @@ final class PingRun {
         self.console = console
         let reconnection = command.staying.reconnection(console, of: node)
         follower = EventFollower(client, types: ["pong"], reconnection: reconnection)
-        tracker = PingTracker(patience: command.wait)
+        tracker = PingTracker(timeout: command.wait)
     }
 
     var report: PingReport {
@@ -212,7 +212,7 @@ struct PingTracker {
     private static let memory = Duration.seconds(300)
 
     /// How long a pong may take before it is called missing.
-    let patience: Duration
+    let timeout: Duration
     private var entries: [UInt64: Entry] = [:]
     /// The values of all entries, the oldest first.
     private var values: [UInt64] = []
@@ -222,7 +222,7 @@ struct PingTracker {
     /// Pongs that answer no ping of ours.
     private(set) var unrelated = 0
 
-    init(patience: Duration) { self.patience = patience }
+    init(timeout: Duration) { self.timeout = timeout }
 
     /// Adds a ping that is being sent.
     mutating func send(_ ping: Ping, at now: Instant) {
@@ -266,7 +266,7 @@ struct PingTracker {
     /// Returns each ping once whose pong is missing by now.
     mutating func missing(at now: Instant) -> [Ping] {
         var missing: [Ping] = []
-        while let entry = nextAwaited, entry.sentAt + patience <= now {
+        while let entry = nextAwaited, entry.sentAt + timeout <= now {
             missing.append(entry.ping)
             firstAwaited += 1
             passAnswered()
@@ -275,7 +275,7 @@ struct PingTracker {
     }
 
     /// When the next pong counts as missing; `nil` if no pong is awaited.
-    var nextDeadline: Instant? { nextAwaited.map { $0.sentAt + patience } }
+    var nextDeadline: Instant? { nextAwaited.map { $0.sentAt + timeout } }
 
     private var nextAwaited: Entry? {
         firstAwaited < values.count ? entries[values[firstAwaited]] : nil

@@ -5,7 +5,7 @@ import Logging
 /// Starts the node and its API on a machine whose addresses are not all there yet.
 extension Daemon {
     /// For how long the start waits for an address of this machine.
-    private static let addressPatience = Duration.seconds(10)
+    private static let addressTimeout = Duration.seconds(10)
     private static let addressPause = Duration.milliseconds(200)
 
     /// Repeats a step of the start as long as it lacks an address that may still come.
@@ -15,7 +15,7 @@ extension Daemon {
     func awaitingAddress<Value>(
         _ step: () async throws(StartFailure) -> Value
     ) async throws(StartFailure) -> Value {
-        let deadline = ContinuousClock.now + Self.addressPatience
+        let deadline = ContinuousClock.now + Self.addressTimeout
         var isTold = false
         while true {
             do throws(StartFailure) {
@@ -25,7 +25,7 @@ extension Daemon {
                 if !isTold {
                     logger.warning(
                         "waiting for an address of this machine",
-                        metadata: ["for": "\(Self.addressPatience)", "reason": "\(error.sentence)"]
+                        metadata: ["for": "\(Self.addressTimeout)", "reason": "\(error.sentence)"]
                     )
                     supervisor.status("waiting for an address of this machine")
                 }

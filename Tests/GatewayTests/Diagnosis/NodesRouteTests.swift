@@ -181,6 +181,8 @@ import Testing
         let answer = try await Self.ask("members") { _ in (.ok, large) }
         #expect(answer.status == 502)
         let problem: ProblemBody = try answer.decoded()
-        #expect(problem.code == "answer-too-large" && problem.limit == PeerMethod.read.rules.replyLimit)
+        #expect(
+            problem.code == "answer-too-large" && problem.limit == PeerMethod.read.rules.replyLimit
+        )
     }
 }
