@@ -8,7 +8,7 @@ import Wire
 public struct SerfEvent: Sendable, Equatable {
     /// The name of the event.
     public let name: String
-    /// The bytes that the sender sent. Serf does not tell who that was.
+    /// The bytes that the sender sent; Serf does not tell who that was.
     public let payload: [UInt8]
     /// The Lamport time: an event that its sender made after it saw another has a higher one.
     public let time: UInt64
