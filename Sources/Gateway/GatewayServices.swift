@@ -10,7 +10,7 @@ package import Messaging
 import Serf
 import TLS
 
-/// Everything of a gateway but its listeners: the routes, and the delegate of its source of members.
+/// A gateway without its listeners: the routes, and the delegate of its source of members.
 ///
 /// This type has what any source allows: the members, their history and their events.
 /// `NodeServices` has the rest, if the source is a node.

@@ -35,8 +35,8 @@ extension Participant {
 
     /// Sends the leave message to a few different members at once; call this after `leave(at:)`.
     ///
-    /// Gossip counts each copy, also one that is lost. All copies could go to one member that has just
-    /// crashed, and the others would then find this node dead.
+    /// Gossip counts each copy, also one that is lost. All copies could go to one member that has
+    /// just crashed, and the others would then find this node dead.
     package mutating func sendLeaveDirectly() -> [Output] {
         guard isLeaving, !leaveFinished else { return [] }
         let message = Dead(incarnation: local.incarnation, node: name, from: name).encoded()

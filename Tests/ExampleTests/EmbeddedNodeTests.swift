@@ -94,7 +94,7 @@ import Testing
 }
 
 @Suite(.scoped) struct PingPongTests {
-    @Test func `the example plays ping-pong with a pingd`() throws {
+    @Test(.unlabelled) func `the example plays ping-pong with a pingd`() throws {
         let pingd = try NodeProcess("alice", ["--ping", "100ms"])
         let example = try TestProgram(path: "/usr/bin/stdbuf").start(
             ["-oL", try TestProgram("ping-pong").path, "bob", "0", pingd.address]

@@ -5,13 +5,13 @@ import GatewayAPI
 import HTTP1
 import HTTPServer
 import Journal
-import Memberlist
 import Messaging
 import Serf
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import Memberlist
 
 /// `openapi.yaml` and the gateway agree.
 @Suite(.scoped) struct DescriptionTests {

@@ -82,8 +82,8 @@ package final class MemberHistory: Sendable {
 
     /// Runs `whenChanged` after a change that the node does not publish; it must not block.
     ///
-    /// The history asks `node` for the members' last answers, and has it forget the members of a Serf
-    /// cluster after the same times.
+    /// The history asks `node` for the members' last answers, and has it forget the members of a
+    /// Serf cluster after the same times.
     func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
         let retention = state.withLock { state in
             (state.node, state.whenChanged) = (node, whenChanged)

@@ -5,7 +5,7 @@ import Memberlist
 /// The methods that pingd nodes call on each other (docs/lane-protocol.md §8).
 ///
 /// Their callee trusts the calling node: it believes the client's address in a relayed request, and
-/// the numbers of messages. So a method `pingd.*` is closed to clients unless it names a permission.
+/// the numbers of messages. So a method `pingd.*` is closed to clients without a permission here.
 enum PeerMethod: String, CaseIterable {
     case deliver = "pingd.deliver"
     case event = "pingd.event"

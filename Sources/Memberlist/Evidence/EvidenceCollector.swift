@@ -113,8 +113,8 @@ final class EvidenceCollector {
 
     /// Notes a request or an answer over a stream that cannot be read, like such a packet.
     ///
-    /// A restarted member with another key knows no member to send packets to. It only dials its join
-    /// list, from ports that say nothing, and answers pings over streams.
+    /// A restarted member with another key knows no member to send packets to. It only dials its
+    /// join list, from ports that say nothing, and answers pings over streams.
     func noteUnreadable(_ error: StreamError, from source: Endpoint) {
         guard silence.isWatching else { return }
         let contact: MissedProbe.Contact

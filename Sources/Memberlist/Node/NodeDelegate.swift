@@ -18,7 +18,7 @@ package protocol NodeDelegate: Sendable {
     var nextSerfEventTime: UInt64? { get }
     /// The settings of the ping/pong game; `nil` turns it off.
     var pingPong: PingPongSettings? { get }
-    /// Whether the delegate acknowledges the messages of lanes, each by its `ManualAcknowledgement`.
+    /// Whether the delegate acknowledges each message of a lane by its `ManualAcknowledgement`.
     ///
     /// Otherwise a message is acknowledged when `receive(_:)` returns.
     var acknowledgesMessages: Bool { get }

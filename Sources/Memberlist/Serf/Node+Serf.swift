@@ -78,7 +78,7 @@ extension Node {
     }
 }
 
-/// Something that a `SerfParticipant` does on the node's thread: a result, and outputs to carry out.
+/// Work for a `SerfParticipant` on the node's thread; returns a result, and outputs to carry out.
 package typealias SerfWork<Value> =
     @Sendable (inout SerfParticipant, Instant) throws(SerfRefusal) -> (Value, [SerfOutput])
 

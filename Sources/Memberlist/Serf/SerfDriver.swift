@@ -159,7 +159,7 @@ final class SerfDriver {
     /// (docs/serf-protocol.md §9.1).
     func announceJoin() { carryOut(participant?.announceJoin(at: now) ?? []) }
 
-    /// Begins to leave, and returns the intent to gossip first; `nil` if there is no member to tell.
+    /// Begins to leave, and returns the intent to gossip first; `nil` if no member is alive.
     func leave() -> [UInt8]? {
         guard let outputs = participant?.leave(at: now) else {
             return clock.leaveMessage(of: node.participant.name)

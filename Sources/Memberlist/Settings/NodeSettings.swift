@@ -136,7 +136,7 @@ public struct NodeSettings: Sendable {
     public var join: [String] = []
     /// How often to dial the addresses of ``join`` at which no member is alive.
     ///
-    /// That heals a split cluster. The pause grows in a large cluster. With zero they are not dialled.
+    /// That heals a split cluster. The pause grows in a large cluster. Zero turns it off.
     public var rejoinInterval = Duration.seconds(60)
     /// Whether to tell Serf agents that the node leaves, before it does.
     ///
