@@ -15,7 +15,7 @@ package final class Topic: Sendable {
 
     /// Has all parked requests and streams on this topic check for news; any thread may call this.
     ///
-    /// Cheap if there are none, or if a wake is already pending.
+    /// Cheap if no session waits, or if a wake is already pending.
     package func wake() {
         for handle in handles.withLock({ $0 }) where handle.claimWake() {
             handle.loop.post { ($0.resident as? ServerLoop)?.wake(self) }

@@ -19,8 +19,8 @@ struct NameVote {
     /// Logs the result, and tells the delegate.
     func report(to node: NodeLoop) {
         let claimant = node.zones.text(of: claimant)
-        // Members that know another node by this name may not answer this one. If there are none,
-        // neither has the better claim.
+        // Members that know another node by this name may not answer this one. If no other member
+        // is alive, neither node has the better claim.
         let hasOthers = node.otherMembers().contains { $0.state == .alive }
         guard votes.votes > 0 || hasOthers else { return }
         let fact = MemberObservation.Fact.nameVoted(
