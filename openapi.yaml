@@ -4111,7 +4111,12 @@ components:
       type: object
       required: [ok, at, node, counts, findings]
       properties:
-        ok: { type: boolean, description: Whether no finding is an error or a warning. }
+        ok: { type: boolean, description: Whether the verdict is `well`. }
+        verdict: { $ref: '#/components/schemas/Verdict' }
+        unchecked:
+          type: array
+          description: 'What could not be checked, each in a sentence.'
+          items: { type: string }
         at: { type: string, format: date-time }
         node:
           type: object
@@ -4141,6 +4146,12 @@ components:
         findings:
           type: array
           items: { $ref: '#/components/schemas/Finding' }
+    Verdict:
+      type: string
+      description: >-
+        `wrong`: a finding is an error or a warning. `unknown`: nothing was found, but something
+        could not be checked. `well`: everything was checked, and nothing was found.
+      enum: [well, wrong, unknown]
     Finding:
       type: object
       description: A problem, or a note.
@@ -4170,7 +4181,12 @@ components:
       type: object
       required: [ok, at, asked, answered, silent, findings]
       properties:
-        ok: { type: boolean, description: Whether no finding is an error or a warning. }
+        ok: { type: boolean, description: Whether the verdict is `well`. }
+        verdict: { $ref: '#/components/schemas/Verdict' }
+        unchecked:
+          type: array
+          description: 'What could not be checked, each in a sentence.'
+          items: { type: string }
         at: { type: string, format: date-time }
         asked:
           type: integer

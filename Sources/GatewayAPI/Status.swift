@@ -30,8 +30,12 @@ package struct StatusBody: APIBody {
         }
     }
 
-    /// Whether there is no finding of severity `error` or `warning`.
+    /// Whether the verdict is `well`.
     package var ok: Bool
+    /// A `Verdict`; `nil` from an earlier release.
+    package var verdict: String?
+    /// What could not be checked, a sentence each; `nil` from an earlier release.
+    package var unchecked: [String]?
     /// RFC 3339 with milliseconds, UTC.
     package var at: String
     package var node: Node
@@ -40,13 +44,16 @@ package struct StatusBody: APIBody {
     package var findings: [FindingBody]
 
     package init(
-        ok: Bool,
         at: String,
         node: Node,
         counts: MembersBody.Counts,
-        findings: [FindingBody]
+        findings: [FindingBody],
+        unchecked: [String] = []
     ) {
-        self.ok = ok
+        let verdict = Verdict(findings, unchecked: unchecked)
+        ok = verdict == .well
+        self.verdict = verdict.rawValue
+        self.unchecked = unchecked
         self.at = at
         self.node = node
         self.counts = counts
@@ -104,8 +111,12 @@ package struct DoctorBody: APIBody {
         }
     }
 
-    /// Whether there is no finding of severity `error` or `warning`.
+    /// Whether the verdict is `well`.
     package var ok: Bool
+    /// A `Verdict`; `nil` from an earlier release.
+    package var verdict: String?
+    /// What could not be checked, a sentence each; `nil` from an earlier release.
+    package var unchecked: [String]?
     /// RFC 3339 with milliseconds, UTC.
     package var at: String
     /// How many members were asked, the node itself included.
@@ -116,14 +127,17 @@ package struct DoctorBody: APIBody {
     package var findings: [FindingBody]
 
     package init(
-        ok: Bool,
         at: String,
         asked: Int,
         answered: Int,
         silent: [Silent],
-        findings: [FindingBody]
+        findings: [FindingBody],
+        unchecked: [String] = []
     ) {
-        self.ok = ok
+        let verdict = Verdict(findings, unchecked: unchecked)
+        ok = verdict == .well
+        self.verdict = verdict.rawValue
+        self.unchecked = unchecked
         self.at = at
         self.asked = asked
         self.answered = answered

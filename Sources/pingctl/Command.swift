@@ -97,7 +97,7 @@ enum ExitStatus: Int32 {
         EXIT CODES
           0   success
           1   failed: no such member, node not ready, or message not accepted
-          2   partly done: some members or nodes were reached, others were not
+          2   partly done: some were reached and others not, or the health is not known
           64  wrong usage: a command, option, value or file that cannot work
           69  the node cannot be reached, or the server is not pingd
           74  the output cannot be written

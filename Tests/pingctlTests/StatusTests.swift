@@ -43,7 +43,6 @@ import Testing
         )
         return json(
             StatusBody(
-                ok: !findings.contains { $0.severity != "note" },
                 at: "2026-12-23T03:17:56.500Z",
                 node: node,
                 counts: .init(alive: 4, suspect: 0, dead: 1, left: 2),
@@ -154,7 +153,6 @@ import Testing
         let server = try CannedServer(
             Self.json(
                 DoctorBody(
-                    ok: false,
                     at: "2026-12-23T03:17:56.500Z",
                     asked: 5,
                     answered: 4,

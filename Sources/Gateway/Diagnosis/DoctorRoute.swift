@@ -69,7 +69,6 @@ final class DoctorRoute: Sendable {
         let isAlone = views.isEmpty && found.isIsolated
         let findings = isAlone ? (found.members + found.own).bySeverity : diagnosis.findings
         return DoctorBody(
-            ok: findings.isHealthy,
             at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),
             asked: 1 + views.count + silent.count,
             answered: 1 + views.count,

@@ -81,9 +81,6 @@ extension FindingBody {
 }
 
 extension [FindingBody] {
-    /// Whether there is neither an error nor a warning.
-    var isHealthy: Bool { allSatisfy { $0.severity == Severity.note.rawValue } }
-
     /// The most severe first, otherwise in the same order.
     var bySeverity: [FindingBody] {
         enumerated().sorted { ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset) }

@@ -33,7 +33,6 @@ extension StatusBody {
         let report = found.report
         let findings = (found.members + found.own).bySeverity
         self.init(
-            ok: findings.isHealthy,
             at: Timestamp.rfc3339(unixMilliseconds: now),
             node: Node(
                 name: report.name,

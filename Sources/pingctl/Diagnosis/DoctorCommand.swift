@@ -44,7 +44,7 @@ struct DoctorCommand: NodeCommand {
         session.show(answer.bytes, listing: "findings") {
             Self.report(answer.body, for: session.console)
         }
-        return answer.body.ok ? .done : .no
+        return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
     }
 
     private static func report(_ answer: DoctorBody, for console: Console) -> String {
@@ -52,12 +52,11 @@ struct DoctorCommand: NodeCommand {
         let count = FindingReport.count(answer.findings)
         let members = answer.asked == 1 ? "1 member" : "\(answer.asked) members"
         report.add(
-            "\(answer.answered) of \(members) answered"
-                + (count.isEmpty ? "" : "; \(count)"),
-            behind: answer.ok ? "all is well: " : "something is wrong: ",
-            colour: answer.ok ? .green : .red
+            Verdict(answer.verdict, ok: answer.ok),
+            "\(answer.answered) of \(members) answered" + (count.isEmpty ? "" : "; \(count)")
         )
         for finding in answer.findings { report.add(finding, showsEvidence: true) }
+        report.add(unchecked: answer.unchecked ?? [])
         if !answer.silent.isEmpty { report.addEmptyLine() }
         for silent in answer.silent {
             report.add("\(silent.member): \(silent.reason)", behind: "silent   ", colour: .yellow)

@@ -20,6 +20,23 @@ struct FindingReport {
         page.add(sentence, behind: label, colour: colour)
     }
 
+    /// Adds the first line: the verdict, and `details` if there are any.
+    mutating func add(_ verdict: Verdict, _ details: String) {
+        let (words, colour): (String, Table.Colour) =
+            switch verdict {
+            case .well: ("all is well", .green)
+            case .wrong: ("something is wrong", .red)
+            case .unknown: ("not known", .yellow)
+            }
+        page.add(details, behind: words + (details.isEmpty ? "" : ": "), colour: colour)
+    }
+
+    /// Adds what could not be checked, below an empty line.
+    mutating func add(unchecked: [String]) {
+        if !unchecked.isEmpty { page.addEmptyLine() }
+        for sentence in unchecked { page.add(sentence, behind: "unknown  ", colour: .yellow) }
+    }
+
     mutating func addEmptyLine() { page.addEmptyLine() }
 
     /// Adds a finding below an empty line; with `showsEvidence` also what it rests on.
@@ -59,5 +76,16 @@ struct FindingReport {
             return count == 0 ? nil : "\(count) \(severity)\(count == 1 ? "" : "s")"
         }
         return counts.joined(separator: ", ")
+    }
+}
+
+extension ExitStatus {
+    init(_ verdict: Verdict) {
+        self =
+            switch verdict {
+            case .well: .done
+            case .wrong: .no
+            case .unknown: .partly
+            }
     }
 }

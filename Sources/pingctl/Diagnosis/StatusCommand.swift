@@ -10,8 +10,8 @@ struct StatusCommand: TableCommand {
         name: "status",
         abstract: "Shows whether the cluster is healthy, and how to solve each problem.",
         discussion: """
-            The exit code is 0 if the cluster is healthy, and 1 if it is not. This is the view of \
-            one node; pingctl doctor compares the views of all.
+            The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
+            known. This is the view of one node; pingctl doctor tests the links between all.
 
             EXAMPLES
               pingctl status
@@ -43,25 +43,23 @@ struct StatusCommand: TableCommand {
         guard clients.count > 1 else {
             let answer = try answers[0].result.get()
             session.show(answer.bytes) { Self.report(answer.body, for: session.console) }
-            return answer.body.ok ? .done : .no
+            return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
         }
         let status = try session.showEach(answers) { shown in
             shown.map { "\($0.node)\n" + Self.report($0.body, for: session.console) }
                 .joined(separator: "\n")
         }
-        let isWell = answers.allSatisfy { (try? $0.result.get().body.ok) ?? true }
-        return isWell ? status : .no
+        let verdicts = answers.compactMap { try? $0.result.get().body }
+            .map { Verdict($0.verdict, ok: $0.ok) }
+        if verdicts.contains(.wrong) { return .no }
+        return verdicts.contains(.unknown) ? ExitStatus(.unknown) : status
     }
 
     private static func report(_ status: StatusBody, for console: Console) -> String {
         var report = FindingReport(for: console, at: status.at)
         let (node, counts) = (status.node, status.counts)
         let count = FindingReport.count(status.findings)
-        if status.ok {
-            report.add(count.isEmpty ? "" : "; \(count)", behind: "all is well", colour: .green)
-        } else {
-            report.add(count, behind: "something is wrong: ", colour: .red)
-        }
+        report.add(Verdict(status.verdict, ok: status.ok), count)
         let health = node.healthScore == 0 ? "" : ", health score \(node.healthScore)"
         report.add(
             "\(node.name) at \(node.address), pingd \(node.version), "
@@ -75,6 +73,7 @@ struct StatusCommand: TableCommand {
             behind: "members  "
         )
         for finding in status.findings { report.add(finding, showsEvidence: false) }
+        report.add(unchecked: status.unchecked ?? [])
         return report.text
     }
 }
@@ -118,7 +117,6 @@ enum OlderStatus {
                 )
             }
         return StatusBody(
-            ok: findings.isEmpty && node.ready,
             at: Timestamp.rfc3339(unixMilliseconds: ElapsedTime.present),
             node: StatusBody.Node(
                 name: node.name,
@@ -129,7 +127,8 @@ enum OlderStatus {
                 ready: node.ready
             ),
             counts: list.counts,
-            findings: findings.sorted { $0.severity < $1.severity }
+            findings: findings.sorted { $0.severity < $1.severity },
+            unchecked: node.ready ? [] : ["\(node.name) is not ready."]
         )
     }
 }

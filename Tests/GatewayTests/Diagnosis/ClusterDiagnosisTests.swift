@@ -186,7 +186,7 @@ import Testing
             Self.witness("db-1", version: "0.9.0")
         )
         #expect(findings.map(\.code) == ["versions-differ"])
-        #expect(findings.isHealthy)
+        #expect(Verdict(findings, unchecked: []) == .well)
         #expect(findings[0].evidence == ["1.0.0: web1 and web2.", "0.9.0: db-1."])
     }
 
