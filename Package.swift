@@ -42,9 +42,15 @@ let core: [Target] = [
     module("Wire"),
     module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
     module("Membership", "Wire", "Determinism"),
+    module("LinkDiagnosis", "Determinism"),
     module("Serf", "Wire", "JSONText", "Determinism"),
     module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),
-    module("Simulation", "Membership", "Serf", "Wire", "Determinism", "TextForms", heap),
+    .target(
+        name: "Simulation",
+        dependencies: [
+            "Membership", "Serf", "Wire", "Determinism", "TextForms", "LinkDiagnosis", heap,
+        ]
+    ),
     module("HTTP1", "Determinism", "TextForms"),
     module("GatewayAPI", "JSONText", "TextForms"),
     module("MulticastDNS", "TextForms"),
@@ -76,7 +82,7 @@ let edges: [Target] = [
         name: "Memberlist",
         dependencies: [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
-            "Reactor", "Counting", "TextForms", logging, metrics, deque,
+            "Reactor", "Counting", "TextForms", "LinkDiagnosis", logging, metrics, deque,
         ]
     ),
     .target(
@@ -85,7 +91,7 @@ let edges: [Target] = [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging,
-            deque,
+            "LinkDiagnosis", deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -136,6 +142,7 @@ let testing: [Target] = [
     tests("Wire", "Wire", "CapturedVectors"),
     tests("WireSecurity", "WireSecurity", "CapturedVectors"),
     tests("Membership", "Membership", "CapturedVectors"),
+    tests("LinkDiagnosis", "LinkDiagnosis"),
     tests("Serf", "Serf", "CapturedVectors"),
     tests("Messaging", "Messaging"),
     tests("Lane", "Messaging", "WireSecurity", "CapturedVectors"),

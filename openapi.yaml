@@ -2250,12 +2250,13 @@ paths:
   /doctor:
     get:
       operationId: examineCluster
-      summary: Problems in the whole cluster, from the view of all members
+      summary: Problems in the whole cluster, from tests of its links
       description: >-
-        Asks every pingd member for its own view, at most 2,048 of them, and reports where the views
-        differ. There is one finding for each cause, however many members notice it. Members that
-        are not pingd nodes are judged by what the others see. `silent` lists members that did not
-        answer within `timeout`.
+        Has the pingd members test their links with small and large packets, over UDP and TCP: all
+        pairs of up to 64 members, and a sample of more. Members that are not pingd nodes are only
+        tested by others. It also compares the members' views. There is one finding for each cause,
+        however many links it affects. `silent` lists members that did not answer within `timeout`.
+        A request that comes during a run gets the result of that run.
       tags: [cluster]
       parameters:
         - name: timeout
@@ -2263,6 +2264,10 @@ paths:
           description: How long to wait for the members. The default is `5s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 5s
+        - name: links
+          in: query
+          description: Whether the response has the result of each tested link.
+          schema: { type: boolean }
       responses:
         '200':
           description: >-
@@ -2272,7 +2277,11 @@ paths:
               schema: { $ref: '#/components/schemas/Examination' }
               example:
                 ok: false
+                verdict: wrong
+                unchecked: [web3 did not answer the doctor.]
                 at: '2026-11-22T10:05:00.000Z'
+                pairsTested: 6
+                pairs: 6
                 asked: 4
                 answered: 3
                 silent: [{ member: web3, reason: It did not answer in time. }]
@@ -2281,9 +2290,9 @@ paths:
                     severity: warning
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
-                    summary: 'db-1 is alive, but in trouble: it answers over TCP, but not over UDP.'
+                    summary: 'db-1 is alive, but has a problem: it answers over TCP, but not over UDP.'
                     advice: Allow UDP to port 7946 of db-1 (10.0.0.7) in the firewall.
-                    evidence: [web2 and web4 found trouble with it, too.]
+                    evidence: [web1 and web2 found a problem with it.]
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -4170,6 +4179,10 @@ components:
         member:
           type: string
           description: 'The member that has the problem, if it is a single one.'
+        members:
+          type: array
+          description: 'The members, if the problem lies between two, or concerns a group.'
+          items: { type: string }
         since: { type: string, format: date-time, description: 'When it began, if known.' }
         summary: { type: string, description: 'What is wrong, in a sentence.' }
         advice: { type: string, description: 'What to do, in a sentence.' }
@@ -4202,9 +4215,53 @@ components:
             properties:
               member: { type: string }
               reason: { type: string, description: 'The reason, in a sentence.' }
+        pairsTested:
+          type: integer
+          format: int64
+          minimum: 0
+          description: Pairs of living members that were tested in one direction at least.
+        pairs:
+          type: integer
+          format: int64
+          minimum: 0
+          description: All pairs of living members.
         findings:
           type: array
           items: { $ref: '#/components/schemas/Finding' }
+        links:
+          type: array
+          description: 'The tested links, with `links=true`.'
+          items: { $ref: '#/components/schemas/TestedLink' }
+    TestedLink:
+      type: object
+      description: What one member has measured when it tested its link to another.
+      required: [from, to, state, smallPings, largePings, segments, connection, bulk]
+      properties:
+        from: { type: string }
+        to: { type: string }
+        state:
+          type: string
+          description: '`ok`, `unknown`, or the code of a finding.'
+        roundTripMilliseconds:
+          type: number
+          format: double
+          minimum: 0
+          description: 'The shortest round trip over UDP or over TCP, whichever is longer.'
+        smallPings: { $ref: '#/components/schemas/PacketCount' }
+        largePings: { $ref: '#/components/schemas/PacketCount' }
+        segments: { $ref: '#/components/schemas/PacketCount' }
+        connection:
+          type: string
+          description: >-
+            The result of a ping over TCP in small segments: `answered`, `refused`, `no-route`,
+            `timed-out`, `unanswered`, `stranger`, `other-key` or `not-tried`.
+        bulk: { type: string, description: The same for a ping of 10 kB. }
+    PacketCount:
+      type: object
+      required: [sent, lost]
+      properties:
+        sent: { type: integer, minimum: 0 }
+        lost: { type: integer, minimum: 0 }
     Self:
       type: object
       required:

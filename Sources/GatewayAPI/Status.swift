@@ -69,6 +69,8 @@ package struct FindingBody: APIBody {
     package var severity: String
     /// The member at fault; `nil` if the finding is about the cluster.
     package var member: String?
+    /// The two members of a link, or those of a group, if the fault lies between members.
+    package var members: [String]?
     /// When it began, if that is known: RFC 3339 with milliseconds, UTC.
     package var since: String?
     /// What is wrong, a sentence.
@@ -82,6 +84,7 @@ package struct FindingBody: APIBody {
         code: String,
         severity: String,
         member: String? = nil,
+        members: [String]? = nil,
         since: String? = nil,
         summary: String,
         advice: String,
@@ -90,6 +93,7 @@ package struct FindingBody: APIBody {
         self.code = code
         self.severity = severity
         self.member = member
+        self.members = members
         self.since = since
         self.summary = summary
         self.advice = advice
@@ -123,8 +127,14 @@ package struct DoctorBody: APIBody {
     package var asked: Int
     package var answered: Int
     package var silent: [Silent]
+    /// Pairs of living members that were tested in one direction at least.
+    package var pairsTested: Int?
+    /// All pairs of living members.
+    package var pairs: Int?
     /// The most severe first.
     package var findings: [FindingBody]
+    /// The tested links, if the client has asked for them.
+    package var links: [LinkBody]?
 
     package init(
         at: String,

@@ -31,6 +31,16 @@ extension Participant {
         return drain()
     }
 
+    /// Returns a ping for a driver that sends it, and takes its ack, by itself.
+    package mutating func makePing(of member: MemberName) -> Ping {
+        Ping(
+            sequenceNumber: nextSequenceNumber(),
+            node: member,
+            source: local.endpoint,
+            sourceNode: name
+        )
+    }
+
     /// Ends an operator's ping that this ack answers.
     ///
     /// - Returns: `false` if no such ping waits for it.
@@ -53,12 +63,7 @@ extension Participant {
     /// Asks over a stream whether a member called `name` lives at `endpoint` (protocol §6.4).
     mutating func pingOverStream(_ name: MemberName, at endpoint: Endpoint) -> StreamID {
         let stream = nextStream()
-        let ping = Ping(
-            sequenceNumber: nextSequenceNumber(),
-            node: name,
-            source: local.endpoint,
-            sourceNode: self.name
-        )
+        let ping = makePing(of: name)
         let timeout = max(settings.probeTimeout, settings.probeInterval)
         outputs.append(.openStream(stream, to: endpoint, .ping(ping, timeout: timeout)))
         return stream

@@ -235,6 +235,7 @@ extension Participant {
     private mutating func endProbe(_ answer: PingAnswer?, at now: Instant) {
         if settings.reportsProbes, let probe {
             let report = ProbeReport(
+                number: probe.sequenceNumber,
                 target: probe.target,
                 duration: max(.zero, now - probe.startedAt),
                 directAnswer: answer
@@ -295,6 +296,8 @@ struct Probe: Equatable, Sendable {
 
 /// The result of one probe.
 package struct ProbeReport: Equatable, Sendable {
+    /// The number of the ping, by which a late ack is recognised.
+    package let number: SequenceNumber
     /// The member as it was when the probe started.
     package let target: Member
     /// From the first ping to the verdict.

@@ -97,3 +97,17 @@ package struct DefaultRoute: Equatable, Sendable {
         }
     }
 }
+
+extension SocketAddress {
+    /// Whether a socket can be bound to this address; also `true` if that cannot be found out.
+    ///
+    /// A list of the interfaces would lack addresses that only a route makes local, as 127.0.0.2.
+    package var isOfThisMachine: Bool {
+        do throws(Errno) {
+            try Descriptor.socket(family, SOCK_DGRAM).bind(self)
+            return true
+        } catch {
+            return error.code != EADDRNOTAVAIL
+        }
+    }
+}

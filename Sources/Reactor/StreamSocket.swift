@@ -133,6 +133,13 @@ package struct StreamSocket: ~Copyable {
         return Int(count)
     }
 
+    /// The segments that TCP has lost so far, and its shortest round trip; `nil` if not known.
+    package var quality: (lostSegments: Int, roundTrip: Duration?)? {
+        var (lost, microseconds): (UInt32, UInt32) = (0, 0)
+        guard clinux_tcp_quality(descriptor.number, &lost, &microseconds) == 0 else { return nil }
+        return (Int(lost), microseconds == .max ? nil : .microseconds(microseconds))
+    }
+
     /// Whether the peer's system has acknowledged all written bytes.
     package borrowing func everythingIsAcknowledged() throws(Errno) -> Bool {
         try unacknowledgedBytes() == 0

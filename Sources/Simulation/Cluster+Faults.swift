@@ -17,6 +17,7 @@ extension Cluster {
         switch fault {
         case .conditions(let conditions): network.conditions = conditions
         case .cut(let cut, let from, let to): network.cut(cut, from: from, to: to)
+        case .impair(let number, let impairment): network.impair(number, impairment)
         case .mend(let cut): network.mend(cut)
         case .pause(let node): if nodes[node].isUp { nodes[node].isPaused = true }
         case .resume(let node): resume(node)
@@ -116,6 +117,8 @@ package enum Fault: Equatable, Sendable {
     case conditions(NetworkConditions)
     /// Nothing arrives that the first nodes send to the others; the way back stays open.
     case cut(Int, from: Set<Int>, to: Set<Int>)
+    case impair(Int, Impairment)
+    /// Ends the cuts and impairments of this number.
     case mend(Int)
     /// The process is stopped, as by SIGSTOP; messages wait in its sockets.
     case pause(Int)

@@ -34,7 +34,11 @@ extension Cluster {
         case .broadcastEnded(let request, _) where settings.speaksSerf:
             serfBroadcastEnded(request, of: number)
         case .deliver: checker.fail(number, at: now, "a message came that no member sent")
-        case .observed: counts.observations += 1
+        case .observed(let evidence):
+            counts.observations += 1
+            nodes[number].links?.observe(evidence, at: now)
+        case .probed(let report) where settings.measuresLinks:
+            nodes[number].links?.probeEnded(report, at: now)
         case .broadcastEnded, .pingEnded, .probed:
             checker.fail(number, at: now, "\(output) was not asked for")
         }
@@ -90,9 +94,10 @@ extension Cluster {
             counts.traffic.add(call.kind, bytes: call.content.count)
             record(number, .dials, call.to, amount: call.content.count)
             guard call.to < nodes.count,
-                let delay = network.streamDelay(from: number, to: call.to)
+                let delay = network.streamDelay(from: number, to: call.to),
+                let impaired = impairedDelay(of: call)
             else { return }
-            events.push(.delivery(.request(call), to: call.to), at: now + delay)
+            events.push(.delivery(.request(call), to: call.to), at: now + delay + impaired)
         case .answer(let call, let content):
             counts.traffic.add(call.kind, bytes: content.count)
             record(number, .answers, call.from, amount: content.count)
@@ -102,17 +107,38 @@ extension Cluster {
         }
     }
 
+    /// The time that impairments add to a stream and its answer; `nil` if it does not get through.
+    private mutating func impairedDelay(of call: StreamCall) -> Duration? {
+        guard network.isImpaired else { return .zero }
+        var connection = ModelledConnection(from: call.from, to: call.to, limit: Self.streamTimeout)
+        guard connection.open(over: &network) else {
+            let end = IncomingTraffic.streamEnds(call.stream, life: call.life, .refused)
+            if connection.isRefused { events.push(.delivery(end, to: call.from), at: now) }
+            return nil
+        }
+        let table = 64 * nodes[call.to].participant.memberCount
+        let reply = 80 + (call.kind == .pushPull ? table : 0)
+        let arrives = connection.exchange([80 + call.content.count], reply: reply, over: &network)
+        return arrives ? connection.elapsed : nil
+    }
+
     private mutating func send(_ datagram: [UInt8], from number: Int, to other: Int) {
         let digest = settings.form == .bytes ? Trace.digest(datagram) : 0
         record(number, .sends, other, amount: framing.length(of: datagram), digest: digest)
         guard other < nodes.count,
-            let (delay, copyDelay) = network.packetDelays(from: number, to: other)
+            let (delay, copyDelay) = network.packetDelays(from: number, to: other),
+            let impaired = network.fate(
+                of: .datagram,
+                bytes: 28 + framing.length(of: datagram),
+                from: number,
+                to: other
+            ).delay
         else {
             counts.packetsLost += 1
             return
         }
         let arrival = Event.delivery(.packet(datagram, from: number), to: other)
-        events.push(arrival, at: now + delay)
+        events.push(arrival, at: now + delay + impaired)
         if let copyDelay { events.push(arrival, at: now + copyDelay) }
     }
 
@@ -181,6 +207,7 @@ extension Cluster {
         case .pushPull(let table):
             // The answer is the table from before the merge (protocol §6.2).
             transmit(.answer(to: request, tableAnswer(by: number)), from: number)
+            nodes[number].links?.merge(table, into: nodes[number].participant, at: now)
             merge(table.nodes.count, at: number) { try $0.receive(table, at: $1) }
             callSerf(number) { $0.merge(userState: table.userState, at: $1) }
         case .ping(let ping):
@@ -202,6 +229,7 @@ extension Cluster {
         if case .table(let table) = content { return merge(table, answering: stream, at: number) }
         switch read(content, as: .dialer, at: number) {
         case .pushPull(let table):
+            nodes[number].links?.merge(table, into: nodes[number].participant, at: now)
             merge(table.nodes.count, at: number) {
                 try $0.receive(table, answering: stream, at: $1)
             }

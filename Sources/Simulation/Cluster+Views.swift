@@ -16,6 +16,7 @@ extension Cluster {
         default: break
         }
         guard let kind else { return }
+        nodes[number].links?.follow(kind, of: subject, at: now)
         if keepsChanges, watched?.contains(subject) ?? true {
             changes.append(ObservedChange(at: now, node: number, kind: kind, subject: subject))
         }

@@ -72,6 +72,9 @@ package struct Cluster {
         var membership = settings.membership
         membership.packetOverhead = framing.overhead
         if settings.speaksSerf { membership.leastRetransmitDigits = 3 }
+        if settings.measuresLinks {
+            (membership.reportsEvidence, membership.reportsProbes) = (true, true)
+        }
         if settings.unprotected.contains(number) { membership.protectsNames = false }
         return Participant(
             name: SimulatedNode.name(settings.namesakes[number] ?? number),
@@ -174,6 +177,7 @@ extension Cluster {
             node.participant = makeParticipant(number, life: node.life)
             if settings.speaksSerf { startSerf(number) }
         }
+        node.links = settings.measuresLinks ? SimulatedLinks() : nil
         node.life += 1
         node.isUp = true
         node.hasLeft = false
@@ -246,6 +250,8 @@ package struct ClusterSettings: Sendable {
     package var serfAgents = 0
     /// Nodes that do not protect names, like those of memberlist.
     package var unprotected: Set<Int> = []
+    /// Whether nodes keep a record of each link, as a gateway does.
+    package var measuresLinks = false
 
     package init(nodes: Int) { self.nodes = nodes }
 
@@ -287,6 +293,8 @@ package final class SimulatedNode {
     package internal(set) var serf: SerfParticipant?
     /// The user events that the node's application was given, over all its lives.
     package internal(set) var userEvents: [UserEvent] = []
+    /// `nil` unless the cluster measures links.
+    var links: SimulatedLinks?
     /// The last life in which Serf's join intent was sent.
     var announcedLife = 0
     /// Whether the process exists; it may be paused.

@@ -17,6 +17,7 @@ package struct VirtualNetwork: Sendable {
 
     package var conditions: NetworkConditions
     private var cuts: [Cut] = []
+    private var impairments: [(number: Int, impairment: Impairment)] = []
     private var random: SplitMix64
 
     package init(conditions: NetworkConditions, seed: UInt64) {
@@ -29,8 +30,34 @@ package struct VirtualNetwork: Sendable {
         cuts.append(Cut(number: number, from: from, to: to))
     }
 
-    package mutating func mend(_ number: Int) { cuts.removeAll { $0.number == number } }
-    package mutating func mendAll() { cuts = [] }
+    /// Applies an impairment, until `mend(number)`.
+    package mutating func impair(_ number: Int, _ impairment: Impairment) {
+        impairments.append((number, impairment))
+    }
+
+    package mutating func mend(_ number: Int) {
+        cuts.removeAll { $0.number == number }
+        impairments.removeAll { $0.number == number }
+    }
+
+    package mutating func mendAll() { (cuts, impairments) = ([], []) }
+
+    var isImpaired: Bool { !impairments.isEmpty }
+
+    /// What the impairments alone do to a packet; `bytes` includes its headers.
+    mutating func fate(of kind: PacketKind, bytes: Int, from: Int, to: Int) -> PacketFate {
+        var delay = Duration.zero
+        for (_, impairment) in impairments where impairment.applies(to: kind, from: from, to: to) {
+            switch impairment.effect {
+            case .drop: return .lost
+            case .reject: return .rejected
+            case .loss(let percent): if happens(Double(percent) / 100) { return .lost }
+            case .delay(let milliseconds): delay += .milliseconds(milliseconds)
+            case .size(let most): if bytes > most { return .lost }
+            }
+        }
+        return .arrives(after: delay)
+    }
 
     func connects(_ from: Int, to: Int) -> Bool {
         !cuts.contains { $0.from.contains(from) && $0.to.contains(to) }

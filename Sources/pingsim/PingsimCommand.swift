@@ -19,10 +19,11 @@ struct PingsimCommand: AsyncParsableCommand {
               pingsim replay --seed 7 --trace
               pingsim converge --nodes 30 100 1000 --plot news.svg
               pingsim converge --join --nodes 1000
+              pingsim doctor --seeds 200 --faults 2
             """,
         subcommands: [
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
-            ConvergeCommand.self,
+            ConvergeCommand.self, DoctorScoreCommand.self,
         ]
     )
 }

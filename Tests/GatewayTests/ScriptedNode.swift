@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
+import LinkDiagnosis
 import Serf
 import Synchronization
 
@@ -26,6 +27,8 @@ final class ScriptedNode: ClusterNode {
         }
         var report: NodeReport? = NodeReport(named: "node1")
         var answersReports = true
+        /// The result of each trial of a link.
+        var trial: LinkTrial? = .flawless
         var orders: [SendOrder] = []
         weak var delegate: GatewayServices?
         /// What the node was told to gossip of itself.
@@ -87,6 +90,10 @@ final class ScriptedNode: ClusterNode {
     func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
         let call = script.withLock { $0.call }
         return call(order, listener)
+    }
+
+    func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial? {
+        script.withLock { $0.trial }
     }
 
     func report(completion: @escaping @Sendable (NodeReport?) -> Void) {
@@ -194,5 +201,14 @@ extension Member {
             delegateVersions: .none,
             sinceUnixMilliseconds: 1_795_341_600_000
         )
+    }
+}
+
+extension LinkTrial {
+    static var flawless: LinkTrial {
+        var trial = LinkTrial()
+        (trial.small, trial.large) = (PacketTally(sent: 24), PacketTally(sent: 4))
+        (trial.connection, trial.bulk, trial.roundTrip) = (.answered, .answered, .milliseconds(1))
+        return trial
     }
 }

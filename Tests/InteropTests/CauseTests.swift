@@ -98,7 +98,7 @@ struct CauseTests {
     @Test func `a killed process`() throws {
         let cluster = try Cluster.start()
         cluster.db.program.send(signal: SIGKILL)
-        try cluster.blame("process-ended", words: "no program listens at port 7946")
+        try cluster.blame("process-ended", words: "port 7946 refuses connections")
     }
 
     @Test func `a stopped process`() throws {

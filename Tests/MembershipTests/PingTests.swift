@@ -98,6 +98,7 @@ import Wire
         let ack = Ack(sequenceNumber: number, payload: [1, 2])
         let end = begun + .milliseconds(40)
         let report = ProbeReport(
+            number: number,
             target: participant["n0"]!,
             duration: .milliseconds(40),
             directAnswer: PingAnswer(roundTrip: .milliseconds(40), payload: [1, 2])

@@ -15,11 +15,14 @@ import Testing
         "Wire": [],
         "WireSecurity": ["Wire", "COpenSSL", "Glibc", "TextForms"],
         "Membership": ["Wire", "Determinism"],
+        "LinkDiagnosis": ["Determinism"],
         "Serf": ["Wire", "JSONText", "Determinism"],
         "Messaging": [
             "Serf", "Wire", "Determinism", "JSONText", "DequeModule", "BoundedCollections",
         ],
-        "Simulation": ["Membership", "Serf", "Wire", "Determinism", "TextForms", "HeapModule"],
+        "Simulation": [
+            "Membership", "Serf", "Wire", "Determinism", "TextForms", "HeapModule", "LinkDiagnosis",
+        ],
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
         "MulticastDNS": ["TextForms"],
@@ -32,7 +35,7 @@ import Testing
         "Memberlist": [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
             "Reactor", "Logging", "Metrics", "CoreMetrics", "Counting", "DequeModule", "Glibc",
-            "FoundationEssentials", "TextForms",
+            "FoundationEssentials", "TextForms", "LinkDiagnosis",
         ],
         "TLS": ["COpenSSL", "Reactor", "Glibc"],
         "HTTPServer": ["HTTP1", "Reactor", "TLS", "Counting", "Determinism", "Logging", "Glibc"],
@@ -41,7 +44,7 @@ import Testing
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
-            "Counting", "Glibc", "TextForms", "BoundedCollections",
+            "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis",
         ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms"],

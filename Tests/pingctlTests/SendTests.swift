@@ -77,7 +77,7 @@ import Testing
         let outcome = try run(["--text", "x"], server)
         #expect(outcome.status == 1)
         #expect(outcome.output.contains("node2  failed  stream  1      0.1  connection refused"))
-        #expect(outcome.errors == "pingctl: nobody took it (see pingctl reachability)\n")
+        #expect(outcome.errors == "pingctl: nobody took it (see pingctl doctor)\n")
     }
 
     @Test func `nobody to send to is said, and is no failure`() throws {

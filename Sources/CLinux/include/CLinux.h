@@ -47,6 +47,11 @@ int clinux_end_acknowledged(int socket);
 /// Bytes sent that the peer's system has not acknowledged (ioctl SIOCOUTQ), or -1.
 int clinux_unacknowledged(int socket);
 
+/// Reads from TCP_INFO how many segments were sent again, without those that the peer has reported
+/// as duplicates, and the shortest round trip in microseconds (UINT32_MAX if there is no sample).
+/// Returns 0, or -1 with errno.
+int clinux_tcp_quality(int socket, uint32_t *retransmitted, uint32_t *round_trip);
+
 /// Asks the kernel's routing table which way leads to `destination`, an in_addr or in6_addr by
 /// `family`. Sends nothing there. Returns the number of the interface and writes the address from
 /// which this machine would send to `source`; returns 0 if there is no way.

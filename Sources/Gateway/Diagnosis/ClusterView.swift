@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import JSONText
+import LinkDiagnosis
 import Memberlist
 import TextForms
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
 import TextForms
 
@@ -25,16 +26,19 @@ struct Diagnosis: Equatable, Sendable {
         self.init(cause, of: member, at: address, observations)
     }
 
-    /// Puts a known cause into words; `observations` may add the other address of a member.
+    /// Puts a known cause into words.
+    ///
+    /// `observations` may add the other address of a member, and `figures` what was measured.
     init(
         _ cause: MemberCause,
         of member: String,
         at address: String,
-        _ observations: [MemberObservation] = []
+        _ observations: [MemberObservation] = [],
+        figures: LinkFigures = LinkFigures()
     ) {
         self.cause = cause
         let place = Place(member: member, address: address)
-        reason = cause.reason(place, observations)
+        reason = cause.reason(place, observations, figures)
         advice = cause.advice(place, observations)
     }
 
@@ -58,17 +62,24 @@ struct Diagnosis: Equatable, Sendable {
 extension MemberCause {
     fileprivate func reason(
         _ place: Diagnosis.Place,
-        _ observations: [MemberObservation]
+        _ observations: [MemberObservation],
+        _ figures: LinkFigures
     ) -> String {
         switch self {
         case .processEnded:
-            return "its machine answers, but no program listens at \(place.port)"
+            return "\(place.port) refuses connections; the program has ended, or a firewall "
+                + "rejects them"
+        case .tcpBlocked: return "it answers over UDP, but not over TCP"
+        case .lossy, .slow, .blackHole, .flapping, .crashLoop, .stuck:
+            return figures.words(for: self)
+        case .notJoined: return "it answers pings, but does not know the other members"
+        case .unexplained: return "this node has not seen the cause"
         case .unresponsive:
             return "\(place.port) accepts connections, but the program does not answer"
         case .udpBlocked: return "it answers over TCP, but not over UDP"
         case .oneWay: return "its packets arrive, but it does not receive any"
         case .unreachable:
-            return "it does not answer; its machine is off, or the network is cut"
+            return "its machine is off, or the network is cut"
         case .notReturned: return "it has not been heard of since this node restarted"
         case .otherKey: return "it encrypts with another key, or not at all"
         case .otherLabel: return "its packets have another label"
@@ -81,7 +92,8 @@ extension MemberCause {
                 return "it advertises \(place.address), where others cannot reach it; its packets "
                     + "come from \(source)"
             }
-            return "it advertises \(place.address), where another program answers"
+            return "it advertises \(place.address), where another program answers, or one with "
+                + "another label"
         case .selfImpaired: return "this node itself was paused, so it may be wrong"
         case .reportedByOthers:
             let witnesses = observations.witnesses
@@ -97,7 +109,16 @@ extension MemberCause {
         let (member, host, port) = (place.member, place.host, place.port)
         switch self {
         case .processEnded:
-            return "Start \(member) on \(host) again; the end of its log shows why it stopped."
+            return "If \(member) does not run on \(host), read the end of its log and start it; if "
+                + "it runs, open \(port) in the firewall."
+        case .tcpBlocked: return "Allow TCP to \(port) of \(member) (\(host)) in the firewall."
+        case .lossy, .slow, .blackHole, .flapping: return networkAdvice("the way to \(host)")
+        case .crashLoop: return "Read the log of \(member) on \(host), and that of its kernel."
+        case .stuck: return "Run pingctl doctor; if the link works, check the disk of \(member)."
+        case .notJoined:
+            return "Run pingctl status on \(host); compare --serf and --join with the others."
+        case .unexplained:
+            return "Check \(member) (\(place.address)), and ask the others with pingctl doctor."
         case .notReturned:
             return "Start \(member) on \(host) again, or remove it with pingctl forget."
         case .unresponsive:
@@ -111,16 +132,7 @@ extension MemberCause {
         case .otherKey:
             return "Compare the keys of \(member) with those of this node: pingctl keys."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
-        case .nameClaimed:
-            guard let vote = observations.compactMap(\.vote).last else {
-                return "Give one of the two another name (--name), and restart it."
-            }
-            let (loser, winner) =
-                vote.isOwn
-                ? ("the node at \(vote.other)", "the one at \(place.address)")
-                : ("the node at \(place.address)", "the other one")
-            return "Give \(loser) another name (--name), and restart it; most members know "
-                + "\(winner) as \(member)."
+        case .nameClaimed: return Self.renaming(place, observations)
         case .wrongAddress:
             let source = observations.compactMap(\.otherSource).last
             let example = source.map { ", such as \(HostPort(authority: $0).host)" } ?? ""
@@ -132,6 +144,36 @@ extension MemberCause {
                 "pingctl status \(ShellWord.option("--node", name)), or "
             }
             return "To see the cause, run \(witness ?? "")pingctl doctor."
+        }
+    }
+
+    private static func renaming(
+        _ place: Diagnosis.Place,
+        _ observations: [MemberObservation]
+    ) -> String {
+        guard let vote = observations.compactMap(\.vote).last else {
+            return "Give one of the two another name (--name), and restart it."
+        }
+        let (loser, winner) =
+            vote.isOwn
+            ? ("the node at \(vote.other)", "the one at \(place.address)")
+            : ("the node at \(place.address)", "the other one")
+        return "Give \(loser) another name (--name), and restart it; most members know "
+            + "\(winner) as \(place.member)."
+    }
+
+    /// What to do about a fault on `way`, such as "the way between a and b".
+    func networkAdvice(_ way: String) -> String {
+        switch self {
+        case .udpBlocked: "Allow UDP to the gossip port in the firewalls on \(way)."
+        case .tcpBlocked: "Allow TCP to the gossip port in the firewalls on \(way)."
+        case .lossy: "Look for errors, full queues and rate limits on \(way)."
+        case .slow: "Look for full queues on \(way); if it is just long, use --profile wan."
+        case .blackHole:
+            "Give all interfaces on \(way) the same MTU, and let ICMP pass; or lower the MTU of "
+                + "the machines, and udp-buffer-size."
+        case .flapping: "Look for interruptions on \(way), and for restarts and pauses."
+        default: "Check the firewalls and routes on \(way), for TCP and UDP."
         }
     }
 }

@@ -5,6 +5,7 @@ import HTTPServer
 /// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
 struct DiagnosisRoutes: Sendable {
     let exchange: ViewExchange
+    let trials: TrialExchange
     private let examination: SelfExamination
 
     init(_ access: NodeAccess, _ parts: GatewayParts, counts: NamedCounts, version: String) {
@@ -16,6 +17,7 @@ struct DiagnosisRoutes: Sendable {
             counts: counts,
             recent: RecentCounts()
         )
+        trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: version)
     }
 
@@ -23,7 +25,8 @@ struct DiagnosisRoutes: Sendable {
         let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
         StatusRoute(examination: examination, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
-        DoctorRoute(examination: examination, exchange: exchange).add(to: &routes)
+        DoctorRoute(Doctor(examination: examination, views: exchange, trials: trials))
+            .add(to: &routes)
         NodesRoute(access: examination.access).add(to: &routes)
     }
 

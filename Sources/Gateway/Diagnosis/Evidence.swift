@@ -111,7 +111,7 @@ extension MissedProbe.StreamPing {
     fileprivate var text: String? {
         switch self {
         case .answered: "It answered a ping over TCP."
-        case .refused: "Its machine refused the TCP connection: no program listens at the port."
+        case .refused: "The TCP connection was refused."
         case .unanswered: "It accepted a TCP connection, but did not answer."
         case .stranger: "Another program answered over TCP."
         case .timedOut: "No TCP connection was made in time."
@@ -143,7 +143,7 @@ extension MissedProbe.Contact {
 
 extension Duration {
     /// A time for people, such as `4.2 s`.
-    fileprivate var inSeconds: String {
+    var inSeconds: String {
         let tenths = Int((self / .milliseconds(100)).rounded())
         return tenths % 10 == 0 ? "\(tenths / 10) s" : "\(tenths / 10).\(abs(tenths % 10)) s"
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 
 /// Kinds of findings beside those of `MemberCause`; the raw value is the code.
 ///
@@ -8,8 +9,6 @@ import GatewayAPI
 enum FindingCode: String, CaseIterable, Sendable {
     // MARK: Members
 
-    /// A member is not alive, and nothing that was observed explains it.
-    case unexplained
     /// Every other member has fallen silent, so this node itself is probably cut off.
     case isolated
     /// Members speak versions of the gossip protocol that others do not understand.
@@ -18,6 +17,8 @@ enum FindingCode: String, CaseIterable, Sendable {
     // MARK: One node
 
     case notJoined = "not-joined"
+    /// The address that the node listens on is not one of its machine any more.
+    case addressLost = "address-lost"
     case journalFailing = "journal-failing"
     case consumerBehind = "consumer-behind"
     case outboxFilling = "outbox-filling"
@@ -43,7 +44,7 @@ enum FindingCode: String, CaseIterable, Sendable {
     case versionsDiffer = "versions-differ"
 
     /// Every code that a finding can have.
-    static let everyCode = allCases.map(\.rawValue) + MemberCause.allCases.map(\.rawValue)
+    static let everyCode = Set(allCases.map(\.rawValue) + MemberCause.allCases.map(\.rawValue))
 }
 
 enum Severity: String, CaseIterable, Sendable {
@@ -81,6 +82,19 @@ extension FindingBody {
 }
 
 extension [FindingBody] {
+    /// Leaves out what only follows from another finding about the same member.
+    var withoutEffects: [FindingBody] {
+        let lost = Set(filter { $0.code == FindingCode.addressLost.rawValue }.map(\.member))
+        let selfImpaired = MemberCause.selfImpaired.rawValue
+        let causes = Set(MemberCause.allCases.filter(\.isInNetwork).map(\.rawValue))
+            .union([FindingCode.isolated.rawValue])
+        let cutOff = Set(filter { causes.contains($0.code) }.map(\.member))
+        return filter { finding in
+            if causes.contains(finding.code) { return !lost.contains(finding.member) }
+            return finding.code != selfImpaired || !cutOff.contains(finding.member)
+        }
+    }
+
     /// The most severe first, otherwise in the same order.
     var bySeverity: [FindingBody] {
         enumerated().sorted { ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset) }

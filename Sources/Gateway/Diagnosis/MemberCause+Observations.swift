@@ -1,37 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LinkDiagnosis
 import Memberlist
 
-/// Why a member is in trouble, as far as this node can tell from its own observations.
-///
-/// The raw value is the code in `GET /status`, `GET /doctor` and `GET /history`.
-enum MemberCause: String, CaseIterable, Sendable {
-    /// The machine answers, but no program listens at the member's port.
-    case processEnded = "process-ended"
-    /// The program's port accepts connections, but the program does not answer.
-    case unresponsive
-    /// TCP works, UDP does not.
-    case udpBlocked = "udp-blocked"
-    /// The member's packets arrive, but nothing that this node sends reaches it.
-    case oneWay = "one-way"
-    /// Nothing answers: the machine is off, or the network is cut.
-    case unreachable
-    /// The member's packets are encrypted with a key that this node does not have.
-    case otherKey = "other-key"
-    /// The member's packets have another label.
-    case otherLabel = "other-label"
-    /// Two nodes use the member's name.
-    case nameClaimed = "name-claimed"
-    /// The member advertises an address that does not reach it.
-    case wrongAddress = "wrong-address"
-    /// This node was paused or overloaded itself, and may be wrong.
-    case selfImpaired = "self-impaired"
-    /// Only other members have found the member silent.
-    case reportedByOthers = "reported-by-others"
-    /// The member was alive before this node restarted, and has not been heard of since.
-    case notReturned = "not-returned"
-}
-
+/// Finds the cause of a trouble in what this node has observed of a member.
 extension MemberCause {
     /// Missed pings in a row that make a living member one in trouble; a single one gets lost
     /// anywhere.

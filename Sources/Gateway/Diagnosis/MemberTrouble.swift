@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
 
 /// A member that is not alive though it has not left, or that lives and is in trouble.
@@ -15,8 +16,9 @@ struct MemberTrouble: Equatable, Sendable {
     /// What the diagnosis rests on, a sentence each.
     var evidence: [String] = []
 
+    var cause: MemberCause { diagnosis?.cause ?? .unexplained }
     /// The code of its finding.
-    var code: String { diagnosis?.cause.rawValue ?? FindingCode.unexplained.rawValue }
+    var code: String { cause.rawValue }
 
     var severity: Severity {
         switch (state, diagnosis?.cause) {
@@ -29,18 +31,17 @@ struct MemberTrouble: Equatable, Sendable {
     var summary: String {
         let words =
             switch state {
+            case .alive where [.processEnded, .unresponsive, .unreachable].contains(cause):
+                "\(name) has a problem"
             case .alive: "\(name) is alive, but has a problem"
             case .suspect: "\(name) does not answer, and will soon be declared dead"
             case .dead: "\(name) is dead"
             case .left: "\(name) has left"
             }
-        return "\(words): \(diagnosis?.reason ?? "this node has not seen the cause")."
+        return "\(words): \(explained.reason)."
     }
 
-    var advice: String {
-        diagnosis?.advice ?? "Check \(name) (\(address)), and ask the other members with pingctl "
-            + "doctor."
-    }
+    private var explained: Diagnosis { diagnosis ?? Diagnosis(.unexplained, of: name, at: address) }
 
     var finding: FindingBody {
         FindingBody(
@@ -49,56 +50,8 @@ struct MemberTrouble: Equatable, Sendable {
             member: name,
             since: Timestamp.rfc3339(unixMilliseconds: since),
             summary: summary,
-            advice: advice,
+            advice: explained.advice,
             evidence: evidence
         )
-    }
-}
-
-extension [MemberTrouble] {
-    /// Members with one cause that get a finding each; more of them share one.
-    private static let shownOfOneCause = 10
-    /// Members that fell silent within this time have probably one cause.
-    private static let sharedFall: Int64 = 60_000
-
-    /// One finding for each member; one for all if many have the same trouble.
-    var findings: [FindingBody] {
-        let groups = Dictionary(grouping: self) { "\($0.severity) \($0.code)" }
-        return groups.sorted { $0.key < $1.key }.flatMap { _, members -> [FindingBody] in
-            let members = members.sorted { ($0.since, $0.name) < ($1.since, $1.name) }
-            if let cut = Self.cut(members) { return [cut] }
-            guard members.count > Self.shownOfOneCause, let first = members.first else {
-                return members.map(\.finding)
-            }
-            var finding = first.finding
-            finding.member = nil
-            finding.summary =
-                "\(members.count) members have the same problem. The first: \(first.summary)"
-            finding.evidence = [Self.names(members)]
-            return [finding]
-        }
-    }
-
-    /// A finding about the network, if several machines fell silent at once.
-    private static func cut(_ members: [MemberTrouble]) -> FindingBody? {
-        guard members.count >= 3, let first = members.first, let last = members.last,
-            first.diagnosis?.cause == .unreachable, last.since - first.since <= sharedFall
-        else { return nil }
-        return FindingBody(
-            code: first.code,
-            severity: first.severity.rawValue,
-            since: Timestamp.rfc3339(unixMilliseconds: first.since),
-            summary: "\(members.count) members stopped answering within a minute, first "
-                + "\(first.name); the network to them is probably cut.",
-            advice: "Check the network between this machine and \(first.address).",
-            evidence: [names(members)]
-        )
-    }
-
-    /// The names of at most 20 members, as a sentence.
-    private static func names(_ members: [MemberTrouble]) -> String {
-        let more = members.count > 20 ? " and \(members.count - 20) more" : ""
-        return "The members are " + members.prefix(20).map(\.name).joined(separator: ", ") + more
-            + "."
     }
 }

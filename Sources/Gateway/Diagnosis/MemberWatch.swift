@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
+import Reactor
 
 /// Finds the members that are in trouble, as this node sees them.
 struct MemberWatch: Sendable {
@@ -11,13 +14,26 @@ struct MemberWatch: Sendable {
     private static let claimMemory: Int64 = 3 * 60_000
     /// Names whose claims are looked up.
     private static let claimedNames = 100
+    /// For how long silence does not refute that a member's packets arrive.
+    private static let oneWayMemory: Int64 = 60_000
 
-    let history: MemberHistory
+    private let history: MemberHistory
+    private let links: [String: LinkRecord]
+    private let probeTimeout: Duration
+    /// The time of day, in milliseconds since 1970.
+    private let now: Int64
+    /// The same moment on the clock of `links`.
+    private let instant: Instant
+
+    init(history: MemberHistory, _ report: NodeReport, at now: Int64) {
+        (self.history, self.now) = (history, now)
+        (links, probeTimeout, instant) = (report.links, report.probeTimeout, MonotonicClock.now)
+    }
 
     /// The members that this node knows to be in trouble, sorted by name.
-    func troubles(in roster: RosterSnapshot, at now: Int64) -> [MemberTrouble] {
+    func troubles(in roster: RosterSnapshot) -> [MemberTrouble] {
         let observations = history.troubles
-        let claims = claims(at: now)
+        let claims = self.claims
         return roster.snapshot.members.compactMap { member in
             guard member.state != .left else { return nil }
             if let claimedAt = claims[member.name], member.state == .alive {
@@ -30,7 +46,7 @@ struct MemberWatch: Sendable {
     }
 
     /// When the names that two nodes use were claimed last, in milliseconds since 1970.
-    private func claims(at now: Int64) -> [String: Int64] {
+    private var claims: [String: Int64] {
         let filter = HistoryFilter(
             types: [.nameConflict],
             since: now - Self.claimMemory,
@@ -69,25 +85,83 @@ struct MemberWatch: Sendable {
         _ observations: [MemberObservation],
         _ knownCause: String?
     ) -> MemberTrouble? {
-        var diagnosis = Diagnosis(observations, of: member.name, at: member.address)
+        let record = links[member.name]
+        let (cause, start) = judge(member, observations, record)
         if member.state == .alive {
             // A member that has contradicted the others is well, and so is one that this node could
             // not reach while it stood still itself.
-            guard let cause = diagnosis?.cause, cause != .reportedByOthers, cause != .selfImpaired
-            else { return nil }
-        } else if diagnosis == nil, let cause = knownCause.flatMap(MemberCause.init(rawValue:)) {
-            diagnosis = Diagnosis(cause, of: member.name, at: member.address)
+            guard let cause, !cause.isHearsay else { return nil }
         }
-        // The trouble of a living member began with the first ping that it missed.
-        let start = member.state == .alive ? observations.first?.atUnixMilliseconds : nil
+        let figures = record.map {
+            LinkFigures($0, since: start, probeTimeout: probeTimeout, at: instant)
+        }
+        let diagnosis = (cause ?? knownCause.flatMap(MemberCause.init(rawValue:))).map {
+            Diagnosis(
+                $0,
+                of: member.name,
+                at: member.address,
+                observations,
+                figures: figures ?? .init()
+            )
+        }
+        // Without a record, a trouble began with the first observation of it.
+        let first = start.map(time) ?? observations.first?.atUnixMilliseconds
+        let changed = member.state == .alive ? nil : member.sinceUnixMilliseconds
         return MemberTrouble(
             name: member.name,
             address: member.address,
             state: member.state,
-            since: start ?? member.sinceUnixMilliseconds,
+            since: [first, changed].compactMap(\.self).min() ?? now,
             diagnosis: diagnosis,
             evidence: Self.evidence(observations)
         )
+    }
+
+    /// Judges the latest observations of a member together with the longer record of its link.
+    private func judge(
+        _ member: Member,
+        _ observations: [MemberObservation],
+        _ record: LinkRecord?
+    ) -> (cause: MemberCause?, since: Instant?) {
+        let observed = MemberCause.judge(observations)
+        guard let record else { return (observed, nil) }
+        if observed?.isMismatch != true, observed != .nameClaimed,
+            let lasting = record.trouble(isAlive: member.state == .alive, at: instant)
+        {
+            return lasting
+        }
+        guard member.state != .dead else {
+            return (renewed(observed, observations, by: record.lastFailure), record.silentSince)
+        }
+        // A few missed pings in a row do not show a block: a link that loses many has them too.
+        let blocks: [MemberCause?] =
+            [.udpBlocked, .oneWay] + (member.state == .alive ? [.unreachable] : [])
+        let isEarly = blocks.contains(observed) && !record.isBlocked
+        return (isEarly ? .lossy : observed, record.silentSince)
+    }
+
+    /// The cause of a death after the latest attempt to connect, if that is newer than `observed`.
+    private func renewed(
+        _ observed: MemberCause?,
+        _ observations: [MemberObservation],
+        by failure: ConnectionFailure?
+    ) -> MemberCause? {
+        guard let failure else { return observed }
+        let later = time(failure.at) - (observations.last?.atUnixMilliseconds ?? 0)
+        guard later > 0 || observed?.isHearsay != false else { return observed }
+        if observed == .oneWay, later < Self.oneWayMemory { return observed }
+        switch failure.result {
+        case .refused: return .processEnded
+        case .unanswered: return .unresponsive
+        case .otherKey: return .otherKey
+        case .stranger: return observed?.isMismatch == true ? observed : .wrongAddress
+        case .timedOut, .noRoute: return observed == .wrongAddress ? observed : .unreachable
+        case .answered, .notTried: return observed
+        }
+    }
+
+    private func time(_ earlier: Instant) -> Int64 {
+        now - Int64((instant - earlier) / .milliseconds(1))
     }
 
     /// The newest observations in words, each sentence once.

@@ -27,6 +27,8 @@ struct NodeFigures: Sendable {
     var readiness: Node.Readiness?
     /// Whether the roster is complete.
     var knowsMembers = true
+    /// The bound address, if the machine does not have it any more.
+    var lostAddress: String?
     var uptime: Duration = .zero
     var healthScore = 0
     /// Whether members have fallen silent lately, which worsens the health score as well.

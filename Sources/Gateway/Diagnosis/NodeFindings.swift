@@ -4,6 +4,7 @@ import Counting
 import GatewayAPI
 import HTTPServer
 import Journal
+import LinkDiagnosis
 import Memberlist
 
 /// Finds what is full, failing or slow at one node.
@@ -18,7 +19,8 @@ enum NodeFindings {
 
     static func of(_ node: NodeFigures) -> [FindingBody] {
         [
-            joining(node), ownState(node), packets(node), descriptors(node), certificate(node),
+            joining(node), address(node), ownState(node), packets(node), descriptors(node),
+            certificate(node),
             messages(node),
             node.stored.map { storage($0, node) } ?? [],
         ].flatMap { $0 }
@@ -54,7 +56,22 @@ enum NodeFindings {
         ]
     }
 
+    private static func address(_ node: NodeFigures) -> [FindingBody] {
+        guard let address = node.lostAddress else { return [] }
+        return [
+            FindingBody(
+                .addressLost,
+                .error,
+                of: node.name,
+                "\(node.name) listens on \(address), but its machine has lost that address.",
+                advice: "Give the machine the address again, or restart pingd with the new one."
+            )
+        ]
+    }
+
     /// The node's own pauses and late answers, which make others look silent.
+    ///
+    /// Refuted suspicions prove nothing alone: the accuser may have been the one that was cut off.
     private static func ownState(_ node: NodeFigures) -> [FindingBody] {
         var evidence: [String] = []
         let (pauses, refutations) = (node.growth.counts[.pauses], node.growth.counts[.refutations])
@@ -62,13 +79,13 @@ enum NodeFindings {
         if pauses > 1 {
             evidence.append("It was paused for a second or more, \(pauses) times \(time).")
         }
-        if refutations > 3 {
-            evidence.append("Other members suspected it wrongly \(refutations) times \(time).")
-        }
         if node.healthScore >= poorHealth, !node.hasSilentMembers {
             evidence.append("Its health score is \(node.healthScore); 0 is healthy.")
         }
         guard !evidence.isEmpty else { return [] }
+        if refutations > 1 {
+            evidence.append("Other members suspected it wrongly \(refutations) times \(time).")
+        }
         return [
             FindingBody(
                 code: MemberCause.selfImpaired.rawValue,
@@ -125,7 +142,7 @@ enum NodeFindings {
                 )
             )
         }
-        let dropped = drops.reduce(0) { $0 + $1.value } - foreign
+        let dropped = drops.filter { !isOfLink($0.rest) }.reduce(0) { $0 + $1.value } - foreign
         if node.growth.period > .seconds(60), Double(dropped) > node.growth.period / .seconds(1) {
             findings.append(dropping(dropped, node))
         }
@@ -144,6 +161,12 @@ enum NodeFindings {
             advice: "To see the senders in its log, start it with --log-level debug.",
             evidence: reasons.prefix(3).map { "\($0.rest): \($0.value)." }
         )
+    }
+
+    /// Whether a drop follows from a slow or failing link, which has a finding of its own.
+    private static func isOfLink(_ reason: String) -> Bool {
+        ["unawaited-acks", "packet-socket-error", "stream-timed-out", "stream-dial-failed"]
+            .contains(reason)
     }
 
     /// Whether the reason of a drop means another key or label.

@@ -3,8 +3,10 @@
 import Counting
 import GatewayAPI
 import Journal
+import LinkDiagnosis
 import Memberlist
 import Reactor
+import TextForms
 
 /// Finds everything that is wrong as far as this node alone can tell.
 struct SelfExamination: Sendable {
@@ -18,6 +20,8 @@ struct SelfExamination: Sendable {
         var own: [FindingBody]
         /// Whether `GET /readyz` would return 200.
         var isReady: Bool
+        /// What this node cannot know at the moment, a sentence each.
+        var unchecked: [String]
     }
 
     /// Members that have fallen silent within this time may explain a poor health score.
@@ -37,16 +41,19 @@ struct SelfExamination: Sendable {
         guard let report = answer else { throw .nodeStopped }
         let now = WallClock.microseconds / 1_000
         let roster = access.roster.soFar
-        let troubles = MemberWatch(history: history).troubles(in: roster, at: now)
+        let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster)
         let readings = counts.now(with: report)
         let process = ProcessFigures.now
         var figures = NodeFigures(name: report.name)
         let readiness = access.node.readiness
         figures.readiness = readiness
         figures.knowsMembers = roster.isComplete
+        figures.lostAddress = Self.lostAddress(report.boundAddress)
         figures.uptime = report.uptime
         figures.healthScore = report.healthScore
-        figures.hasSilentMembers = troubles.contains { now - $0.since < Self.silenceMemory }
+        figures.hasSilentMembers = troubles.contains {
+            $0.state == .alive || now - $0.since < Self.silenceMemory
+        }
         figures.queues.values = readings.gauges
         figures.growth = recent.growth(to: readings.counters, at: MonotonicClock.now)
         if let expiry = readings.gauges[CountName.certificateExpiry.text],
@@ -62,8 +69,25 @@ struct SelfExamination: Sendable {
             roster: roster.snapshot,
             troubles: troubles,
             own: NodeFindings.of(figures),
-            isReady: access.isReady && figures.stored?.trouble == nil
+            isReady: access.isReady && figures.stored?.trouble == nil,
+            unchecked: Self.unchecked(report.name, readiness)
         )
+    }
+
+    private static func unchecked(_ name: String, _ readiness: Node.Readiness) -> [String] {
+        if readiness.isLeaving { return ["\(name) is leaving its cluster."] }
+        guard readiness.isFirst, !readiness.hasJoined, let failure = readiness.joinFailures.first
+        else { return [] }
+        return ["\(name) is alone: it is the first node, or cut off from the others. \(failure)."]
+    }
+
+    /// The host of `bound`, if the system refuses another socket at that address.
+    private static func lostAddress(_ bound: String) -> String? {
+        let host = HostPort(authority: bound).host
+        guard let address = SocketAddress(literal: host, port: 0), !address.isWildcard else {
+            return nil
+        }
+        return address.isOfThisMachine ? nil : host
     }
 
     private func stored(in journal: JournalStore) async -> NodeFigures.Stored {

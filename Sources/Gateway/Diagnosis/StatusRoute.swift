@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import LinkDiagnosis
 import Memberlist
 import Reactor
 
@@ -31,7 +33,7 @@ extension StatusBody {
     /// Sums up what a node has found, with the most severe findings first.
     init(_ found: SelfExamination.Result, version: String, at now: Int64) {
         let report = found.report
-        let findings = (found.members + found.own).bySeverity
+        let findings = (found.members + found.own).withoutEffects.bySeverity
         self.init(
             at: Timestamp.rfc3339(unixMilliseconds: now),
             node: Node(
@@ -43,45 +45,43 @@ extension StatusBody {
                 ready: found.isReady
             ),
             counts: MembersBody.Counts(found.roster),
-            findings: findings
+            findings: findings,
+            unchecked: found.unchecked
         )
     }
 }
 
 extension SelfExamination.Result {
-    /// Findings about the other members.
-    var members: [FindingBody] { isolation.map { [$0] } ?? troubles.findings }
+    /// Failing links from which members that were not probed lately no longer count as reached.
+    private static let manyFailures: Int = 4
 
-    /// Whether none of several other members answers this node any more.
-    var isIsolated: Bool { isolation != nil }
-
-    /// A finding about this node instead of all others, if none of several answers it any more.
-    private var isolation: FindingBody? {
-        let others = roster.members.filter { !roster.isLocal($0) && $0.state != .left }
-        let times = troubles.map(\.since)
-        guard others.count >= 2, !others.contains(where: { $0.state == .alive }),
-            troubles.allSatisfy(\.isSilent), let first = times.min(), let last = times.max(),
-            last - first < ClusterView.settlingTime
-        else { return nil }
-        return FindingBody(
-            .isolated,
-            .error,
-            of: report.name,
-            since: first,
-            "None of the \(others.count) other members answers \(report.name) any more; its own "
-                + "network is probably cut.",
-            advice: "Check the network and the firewall of this machine.",
-            evidence: troubles.first?.evidence ?? []
+    /// Findings about the other members, from this node's own links alone.
+    fileprivate var members: [FindingBody] {
+        var (links, complaints) = ([Link: LinkState](), [Link: LinkState]())
+        let byLink = Dictionary(
+            troubles.map { (Link(from: report.name, to: $0.name), $0) },
+            uniquingKeysWith: { first, _ in first }
         )
-    }
-}
-
-extension MemberTrouble {
-    /// Whether nothing was heard of the member that would show that this node reaches it.
-    fileprivate var isSilent: Bool {
-        switch diagnosis?.cause {
-        case nil, .unreachable, .selfImpaired, .reportedByOthers: true
-        default: false
+        for (link, trouble) in byLink {
+            links[link] = trouble.cause.isLongTerm ? .working : trouble.linkState
+            if trouble.cause.isLongTerm { complaints[link] = trouble.linkState }
         }
+        guard !links.isEmpty else { return [] }
+        for name in reachedMembers where links[Link(from: report.name, to: name)] == nil {
+            links[Link(from: report.name, to: name)] = .working
+        }
+        let faults = Explanation(links: links, complaints: complaints, asker: report.name).faults
+        return FaultReport(roster: roster, troubles: byLink, probeTimeout: report.probeTimeout)
+            .findings(of: faults)
+    }
+
+    /// The living members, unless many links fail and no member has answered since the first did.
+    ///
+    /// A node that is cut off from a large cluster needs minutes to probe all members.
+    private var reachedMembers: [String] {
+        let silences = report.links.values.compactMap(\.silentSince)
+        let lastAnswer = report.links.values.compactMap(\.lastAnswer).max() ?? .origin
+        let isCutOff = silences.count { $0 >= lastAnswer } >= Self.manyFailures
+        return isCutOff ? [] : roster.otherLiveMembers
     }
 }

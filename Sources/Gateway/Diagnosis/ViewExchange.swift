@@ -9,12 +9,16 @@ import Reactor
 struct ViewExchange: Sendable {
     /// What a member has answered.
     enum PeerView: Sendable {
-        case view(ClusterDiagnosis.Witness)
+        case view(ViewComparison.Witness)
         /// The member has no lanes, or has left meanwhile; so it is not asked.
         case notAsked
+        /// The member runs a release that does not have the method.
+        case older
         /// The member has given no view; the reason is a sentence.
         case silent(String)
     }
+
+    static let unreadable: String = "Its answer cannot be read."
 
     let access: NodeAccess
     let examination: SelfExamination
@@ -47,7 +51,7 @@ struct ViewExchange: Sendable {
     /// Asks a member for its view.
     func ask(
         _ member: String,
-        knowing known: ClusterDiagnosis.KnownMembers,
+        knowing known: ViewComparison.KnownMembers,
         _ digest: String,
         within timeout: Duration
     ) async -> PeerView {
@@ -64,26 +68,26 @@ struct ViewExchange: Sendable {
             return Self.answer(to: error)
         }
         guard var view = try? ClusterView(json: json) else {
-            return .silent("Its answer cannot be read.")
+            return .silent(Self.unreadable)
         }
         let half = Int64((MonotonicClock.now - start) / .milliseconds(1) / 2)
-        let difference = ClusterDiagnosis.Difference(view, of: member, known)
+        let difference = ViewComparison.Difference(view, of: member, known)
         (view.members, view.unsettled) = (nil, [])
         return .view(
-            ClusterDiagnosis.Witness(
+            ViewComparison.Witness(
                 name: member,
                 view: view,
                 difference: difference,
                 // The member has read its clock between question and answer.
-                clockOffset: view.clock - wall - half,
+                clockOffset: min(view.clock, .max / 4) - wall - half,
                 clockError: half
             )
         )
     }
 
-    private static func answer(to error: CallError) -> PeerView {
+    static func answer(to error: CallError) -> PeerView {
         switch error {
-        case .unknownMethod: .silent("It runs an older pingd, which does not support this.")
+        case .unknownMethod: .older
         case .busy: .silent("It has too many calls at the moment.")
         case .failed, .requestTooLarge: .silent("It failed to answer.")
         case .tooLarge: .silent("Its answer is too large.")

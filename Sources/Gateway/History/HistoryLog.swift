@@ -4,6 +4,7 @@ import BoundedCollections
 import DequeModule
 import GatewayAPI
 import JSONText
+import LinkDiagnosis
 import Memberlist
 
 /// What has happened to members: the newest entries.

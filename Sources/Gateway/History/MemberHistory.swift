@@ -5,6 +5,7 @@ import Determinism
 import FoundationEssentials
 import GatewayAPI
 package import Journal
+import LinkDiagnosis
 package import Memberlist
 import Reactor
 import Serf

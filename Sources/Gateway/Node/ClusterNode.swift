@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LinkDiagnosis
 package import Memberlist
 import Serf
 
@@ -30,6 +31,7 @@ protocol ClusterNode: MemberSource {
     func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<
         Int, BroadcastError
     >
+    func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial?
     func keyring() async -> [[UInt8]]?
     func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError)
     func withSerf<Value: Sendable>(

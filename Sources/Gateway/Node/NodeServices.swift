@@ -121,6 +121,7 @@ final class NodeServices: Sendable {
                 case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
+                case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)
                 case .keys: method.answered(by: keys.answer)
                 case .report: method.answered(by: own.answer)

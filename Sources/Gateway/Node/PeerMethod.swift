@@ -13,6 +13,7 @@ enum PeerMethod: String, CaseIterable {
     case proxy = "pingd.proxy"
     case read = "pingd.read"
     case view = "pingd.view"
+    case test = "pingd.test"
     case forget = "pingd.forget"
     case keys = "pingd.keys"
     /// The response of `GET /self`; any client that may call can ask for it.
@@ -38,6 +39,8 @@ enum PeerMethod: String, CaseIterable {
         // The reply can list some 20,000 members.
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         case .view: Rules(bodyLimit: 64, replyLimit: ClusterView.byteLimit, permission: .read)
+        case .test:
+            Rules(bodyLimit: TrialExchange.requestLimit, replyLimit: TrialExchange.replyLimit)
         case .forget: Rules(bodyLimit: 4_096, replyLimit: 4_096, permission: .operate)
         case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)
         case .report: Rules(bodyLimit: 1 << 20, replyLimit: 8 << 20)

@@ -351,6 +351,7 @@ extension LanePool {
     func opened(_ peer: PeerLane, _ socket: LaneSocket?) {
         counts.opened += 1
         socket?.prove()
+        if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
         // A member that opens a lane has lanes, whatever it refused before.
         choice.forget(peer.name)
         for other in peer.sockets where other !== socket && other.connection.isOpen {
@@ -366,6 +367,7 @@ extension LanePool {
             metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
         )
         guard let socket else { return }
+        if socket.isDialled, !socket.isProven { node.links.laneFailed(to: peer.name, end) }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")
             if let address = socket.address { node.quarantine.noteMalformedStream(from: address) }

@@ -35,6 +35,8 @@ final class PeerLane: DeadlineHandler {
     /// Messages wait: the member may come back.
     var losesCallsWithConnection = false
     private(set) var isDropped = false
+    /// When the peer last confirmed a message, or the first one after that was queued.
+    private var progressAt: Instant = .origin
     private var isTouched = false
     private var armed: (timer: TimerID, at: Instant)?
 
@@ -62,6 +64,9 @@ final class PeerLane: DeadlineHandler {
 
     /// Whether no message and no call of either node is under way on the lane.
     var isIdle: Bool { hasNoWork && lane.isIdle }
+
+    /// Since when messages have waited without a confirmation; `nil` if no message waits.
+    var waitingSince: Instant? { messages.isEmpty ? nil : progressAt }
 
     func add(_ socket: LaneSocket) { sockets.append(socket) }
 
@@ -151,6 +156,7 @@ final class PeerLane: DeadlineHandler {
 
     /// Queues one copy of a message, if the lane has room.
     func send(_ copy: MessageCopy) throws(LaneSendError) {
+        if messages.isEmpty { progressAt = pool.now }
         messages.append(copy, frame: try lane.send(copy.message.payload))
         touch()
     }
@@ -163,6 +169,7 @@ final class PeerLane: DeadlineHandler {
     /// The peer holds the messages of every frame up to this one.
     private func acknowledged(through frame: UInt64) {
         let copies = messages.removeAcknowledged(through: frame)
+        progressAt = pool.now
         pool.counts.messagesAcknowledged += UInt64(copies.count)
         for copy in copies { copy.update(.delivered) }
     }

@@ -63,6 +63,7 @@ final class EventDispatcher {
     func report(_ change: Change) {
         let rest = node.serf.follow(change)
         defer { node.serf.carryOut(rest) }
+        node.links.follow(change)
         switch change {
         case .joined(let member):
             publish(MemberEvent.joined, member, "member joined")
@@ -162,6 +163,7 @@ final class EventDispatcher {
     func probeEnded(_ report: ProbeReport) {
         node.metrics.probeEnded(report.duration)
         node.serf.follow(report)
+        node.links.probeEnded(report)
         node.published.latestProbes.add(
             report.target.name.text,
             roundTrip: report.directAnswer?.roundTrip,

@@ -49,6 +49,8 @@ final class NodeLoop {
     private(set) lazy var calls = NodeCalls(self)
     private(set) lazy var serf = SerfDriver(self)
     private(set) lazy var evidence = EvidenceCollector(self)
+    private(set) lazy var links = LinkMeter(self)
+    private(set) lazy var tester = LinkTester(self)
     private(set) lazy var dispatcher = EventDispatcher(self)
     private(set) lazy var pingPong = delegate?.pingPong.map { PingPongDriver(self, $0) }
 
@@ -131,6 +133,7 @@ final class NodeLoop {
     /// Closes everything and ends the thread, without telling the peers (protocol §14).
     func shutDown() {
         outbound.shutDown()
+        tester.shutDown()
         inbound.shutDown()
         sender.streams.shutDown()
         calls.shutDown()
@@ -172,7 +175,9 @@ final class NodeLoop {
             case .broadcastEnded(let request, let ending): requests.broadcastEnded(request, ending)
             case .pingEnded(let request, let answer): requests.pingEnded(request, answer)
             case .probed(let report): dispatcher.probeEnded(report)
-            case .observed(let observation): evidence.observe(observation)
+            case .observed(let observation):
+                links.observe(observation)
+                evidence.observe(observation)
             }
         }
         scheduleFlush()

@@ -2,6 +2,7 @@
 
 package import Counting
 import Determinism
+package import LinkDiagnosis
 import Membership
 import Reactor
 import Serf
@@ -41,6 +42,10 @@ public struct NodeReport: Sendable {
     public let counters: [Count]
     /// The present lengths of queues, sorted by name.
     public let queues: [Count]
+    /// What the node knows of its link to each member that it talks to.
+    package var links: [String: LinkRecord] = [:]
+    /// How long a probe waits for a direct answer.
+    package var probeTimeout: Duration = .milliseconds(500)
 }
 
 extension NodeLoop {
@@ -58,7 +63,9 @@ extension NodeLoop {
             delegateVersions: .delegate(local.versions),
             isLeaving: participant.isLeaving,
             counters: Self.sorted(readings.counters),
-            queues: Self.sorted(readings.gauges)
+            queues: Self.sorted(readings.gauges),
+            links: links.current,
+            probeTimeout: participant.settings.probeTimeout
         )
     }
 

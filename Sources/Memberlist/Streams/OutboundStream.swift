@@ -21,9 +21,17 @@ final class OutboundStream: ReadinessHandler {
         case answered(StreamDecoder)
     }
 
+    /// Spreads a request over some time, so that it travels in many segments.
+    struct Pace {
+        let pieces: Int
+        let time: Duration
+    }
+
     private enum Phase: Equatable {
-        /// Connecting or writing. Can go to lingering, closing, reading, finished.
+        /// Connecting or writing. Can go to pausing, lingering, closing, reading, finished.
         case writing(offset: Int)
+        /// Between two pieces of a paced request. Can go to writing, finished.
+        case pausing
         /// Everything is written, and the peer may close first. Can go to closing, finished.
         case lingering
         /// This side is closed, and the peer's system has not acknowledged that.
@@ -47,6 +55,10 @@ final class OutboundStream: ReadinessHandler {
     private var isRegistered = false
     private var timers: [TimerID] = []
     private var deadline = Instant.distantFuture
+    /// Set before the start, and only for a request that is answered.
+    var pace: Pace?
+    private var firstWrite: Instant?
+    private(set) var writes: Int = 0
     private(set) var bytesWritten = 0
     private(set) var bytesRead = 0
 
@@ -76,6 +88,7 @@ final class OutboundStream: ReadinessHandler {
     }
 
     var isFinished: Bool { phase == .finished }
+    var quality: (lostSegments: Int, roundTrip: Duration?)? { socket.quality }
 
     /// Goes as far as possible without waiting, on a loopback often to the end.
     ///
@@ -114,7 +127,7 @@ final class OutboundStream: ReadinessHandler {
     private var wantedInterest: Interest {
         switch phase {
         case .writing: .write
-        case .lingering, .closing, .reading, .finished: .read
+        case .pausing, .lingering, .closing, .reading, .finished: .read
         }
     }
 
@@ -129,7 +142,7 @@ final class OutboundStream: ReadinessHandler {
     private func proceed() {
         if case .writing(let offset) = phase { write(from: offset) }
         switch phase {
-        case .reading: read()
+        case .pausing, .reading: read()
         case .lingering: lookForPeersEnd()
         case .closing: lookForAcknowledgedEnd()
         case .writing, .finished: break
@@ -139,16 +152,21 @@ final class OutboundStream: ReadinessHandler {
     private func write(from start: Int) {
         var offset = start
         do throws(Errno) {
-            while offset < request.count {
-                let outcome = try socket.write(request, from: offset)
+            let due = pace.map { Array(request.prefix(bytesDue(at: $0))) } ?? request
+            while offset < due.count {
+                let outcome = try socket.write(due, from: offset)
                 guard case .bytes(let count) = outcome else {
                     phase = .writing(offset: offset)
                     return
                 }
                 offset += count
                 bytesWritten = offset
+                writes += 1
+                firstWrite = firstWrite ?? loop.now
             }
-            if decoder != nil {
+            if let pace, offset < request.count {
+                pause(at: offset, pace)
+            } else if decoder != nil {
                 phase = .reading
             } else if mayPeerCloseFirst {
                 linger()
@@ -161,6 +179,21 @@ final class OutboundStream: ReadinessHandler {
         } catch {
             // The first write reports a connection that was refused.
             finish(.failure(offset == 0 ? .dial(error) : .lost(error)))
+        }
+    }
+
+    /// Goes by the clock, so that a busy loop does not prolong the request.
+    private func bytesDue(at pace: Pace) -> Int {
+        let share = (loop.now - (firstWrite ?? loop.now)) / pace.time + 1 / Double(pace.pieces)
+        return Int((min(share, 1) * Double(request.count)).rounded(.up))
+    }
+
+    private func pause(at offset: Int, _ pace: Pace) {
+        phase = .pausing
+        schedule(at: loop.now + pace.time / pace.pieces) { stream in
+            guard stream.phase == .pausing else { return }
+            stream.phase = .writing(offset: offset)
+            stream.ready(.write)
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import LinkDiagnosis
 import Logging
 import Membership
 import Reactor
@@ -91,12 +92,17 @@ final class OutboundStreams {
             node.run(node.participant.receive(streamAck: ack, for: id, at: node.loop.now))
         case (.success, _): failure = .unexpectedAnswer
         }
+        let isConnected = (stream?.bytesWritten ?? 0) > 0
+        if let peer {
+            let result = ConnectionResult(failure, isConnected: isConnected)
+            node.links.streamEnded(purpose, to: Endpoint(peer), result)
+        }
         if let failure {
             node.counters[.streamsFailed] += 1
             node.counters.drop("stream-\(failure.reason)")
             node.logger.debug("stream failed", metadata: ["reason": "\(failure.sentence)"])
             if let peer { node.mismatches.note(failure, from: peer) }
-            let fault = failure.fault(isConnected: stream.map { $0.bytesWritten > 0 } ?? false)
+            let fault = failure.fault(isConnected: isConnected)
             node.run(node.participant.streamFailed(id, fault, at: node.loop.now))
         }
         node.joins.streamEnded(id, failure.map { .failure($0) } ?? .success(()))

@@ -70,11 +70,13 @@ final class StateExchange {
         defer { node.evidence.attributeAccusations(to: nil) }
         node.metrics.received(stateBytes: size)
         if !remote.userState.isEmpty { node.serf.witness(userState: remote.userState) }
+        let restarted = node.participant.restartedSender(of: remote)
         if let stream {
             node.run(try node.participant.receive(remote, answering: stream, at: node.loop.now))
         } else {
             node.run(try node.participant.receive(remote, at: node.loop.now))
         }
+        if let restarted { node.links.restarted(restarted) }
         guard !remote.userState.isEmpty else { return }
         node.serf.merge(userState: remote.userState)
         node.settings.hooks.mergeRemoteState?(remote.userState, remote.join)

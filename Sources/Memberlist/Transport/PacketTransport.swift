@@ -60,8 +60,11 @@ final class PacketTransport: ReadinessHandler {
         if packet.isCompound { node.counters.messages.add(.received, .packet, .compound) }
         for message in packet.messages {
             node.counters.messages.add(.received, .packet, message.type)
+            if case .ack(let ack) = message, node.tester.take(ack) { continue }
             node.run(node.participant.receive(message, from: endpoint, at: node.loop.now))
+            if case .ack(let ack) = message { node.links.note(ack, from: endpoint) }
         }
+        if node.tester.isRunning, !packet.messages.isEmpty { node.tester.hear(from: endpoint) }
         isReadingCompound = false
         node.evidence.noteContact(in: packet.messages, from: endpoint)
         guard !packet.drops.isEmpty else { return }

@@ -74,6 +74,9 @@ package struct ProbeEvidence: Equatable, Sendable {
     package internal(set) var healthScore = 0
     /// How long this process stood still shortly before the ping; `nil` if it did not.
     package internal(set) var pause: Duration?
+
+    /// The helpers that did not reach the target either; 0 if one of them did.
+    package var silentHelpers: Int { helpers.contains { $0.answer == .ack } ? 0 : helpers.count }
 }
 
 /// Why a stream that a `Participant` has asked for brought no usable answer.

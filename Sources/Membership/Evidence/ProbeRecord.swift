@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Wire
+package import Wire
 
 /// Collects what is said about a member that has missed a ping, beyond the end of its probe.
 ///
@@ -183,5 +183,22 @@ extension Participant {
         let wasDead = old.state == .dead && old.incarnation.rawValue > 0
         guard old.state == .suspect || wasDead, old.endpoint == member.endpoint else { return }
         report(.refuted, about: member)
+    }
+}
+
+extension Participant {
+    /// The member that has sent this table, if the table shows that it has just started anew.
+    ///
+    /// A node that starts knows only itself, and counts its incarnation from the beginning. One
+    /// that was cut off for long knows only itself too, but it is dead here and has counted on.
+    package func restartedSender(of table: PushPull) -> MemberName? {
+        guard table.nodes.count == 1, let sender = table.nodes.first,
+            let known = self[sender.name], known.endpoint == sender.endpoint
+        else { return nil }
+        let isGone = known.state == .dead
+        let isAnew =
+            sender.incarnation < known.incarnation
+            || sender.incarnation == known.incarnation && !isGone
+        return isAnew ? sender.name : nil
     }
 }

@@ -90,8 +90,10 @@ extension Ping: WireStructure {
         }
     }
 
-    func write(to writer: inout MessagePackWriter) {
-        writer.map(2 + source.writtenFields + (sourceNode.isEmpty ? 0 : 1))
+    func write(to writer: inout MessagePackWriter) { write(to: &writer, furtherFields: 0) }
+
+    private func write(to writer: inout MessagePackWriter, furtherFields: Int) {
+        writer.map(2 + source.writtenFields + (sourceNode.isEmpty ? 0 : 1) + furtherFields)
         writer.field(.node, node)
         writer.field(.sequenceNumber, sequenceNumber.rawValue)
         writer.source(source, sourceNode)
@@ -99,6 +101,14 @@ extension Ping: WireStructure {
 
     /// The type byte and the body (protocol §4).
     package func encoded() -> [UInt8] { encoded(as: .ping) }
+
+    /// The same with one more field, which receivers skip; for a ping of a chosen size.
+    package func encoded(padding: [UInt8]) -> [UInt8] {
+        var writer = MessagePackWriter(.ping)
+        write(to: &writer, furtherFields: 1)
+        writer.field(.payload, padding)
+        return writer.bytes
+    }
 }
 
 extension IndirectPing: WireStructure {

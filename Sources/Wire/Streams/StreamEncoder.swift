@@ -41,6 +41,11 @@ package struct StreamEncoder: Sendable {
         return afterLabel(sealed(mayGain ? CompressedMessage.ifShorter(plain) ?? plain : plain))
     }
 
+    /// The bytes that a dialer writes for a ping with padding, which is not compressed.
+    package func request(_ ping: Ping, padding: [UInt8]) -> [UInt8] {
+        afterLabel(sealed(ping.encoded(padding: padding)))
+    }
+
     /// The bytes that an acceptor writes: the frame without a label header.
     ///
     /// An envelope is bound to the label all the same (protocol §6.1).

@@ -7,22 +7,25 @@ import GatewayAPI
 struct DoctorCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "doctor",
-        abstract: "Asks all members what they see, and explains what does not match.",
+        abstract: "Tests the links between the members, and explains what is wrong.",
         discussion: """
-            Finds problems that one node cannot see: views that differ, two nodes with the same \
-            name, a connection that is blocked in one direction, addresses that other members \
-            cannot reach, and clocks that differ.
+            The members try each other with small and large packets, over UDP and TCP: all pairs \
+            of up to 64 members, and a sample of more. The doctor also compares their views and \
+            their clocks. It names the fewest causes that explain what fails; docs/findings.md \
+            has each code.
 
-            Members that do not respond within --timeout are listed. Each finding has a code, \
-            which docs/findings.md explains. If there is an error or a warning, the exit code is \
-            1.
+            The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
+            known, because a member did not answer within --timeout, for instance.
 
             EXAMPLES
               pingctl doctor
-              pingctl doctor --timeout 5s
+              pingctl doctor --links
               pingctl doctor --json | jq -r '.findings[].code'
             """
     )
+
+    @Flag(help: "Also shows the result of each link, as a matrix.")
+    var links = false
 
     @Flag(help: "The same as -o json.")
     var json = false
@@ -36,13 +39,15 @@ struct DoctorCommand: NodeCommand {
     var format: OutputFormat { json ? .json : output.format }
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let query = QueryText(["timeout": connection.timeout.text, "links": links ? "true" : nil])
         let answer = try node.askRecent(
-            "/doctor" + QueryText(["timeout": connection.timeout.text]).text,
+            "/doctor" + query.text,
             for: DoctorBody.self,
             waiting: GatewayClient.grace
         )
         session.show(answer.bytes, listing: "findings") {
             Self.report(answer.body, for: session.console)
+                + (answer.body.links.map { LinkMatrix($0).text(for: session.console) } ?? "")
         }
         return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
     }
@@ -51,9 +56,12 @@ struct DoctorCommand: NodeCommand {
         var report = FindingReport(for: console, at: answer.at)
         let count = FindingReport.count(answer.findings)
         let members = answer.asked == 1 ? "1 member" : "\(answer.asked) members"
+        let pairs = answer.pairs ?? 0
+        let tested = pairs == 0 ? "" : ", \(answer.pairsTested ?? 0) of \(pairs) pairs tested"
         report.add(
             Verdict(answer.verdict, ok: answer.ok),
-            "\(answer.answered) of \(members) answered" + (count.isEmpty ? "" : "; \(count)")
+            "\(answer.answered) of \(members) answered\(tested)"
+                + (count.isEmpty ? "" : "; \(count)")
         )
         for finding in answer.findings { report.add(finding, showsEvidence: true) }
         report.add(unchecked: answer.unchecked ?? [])

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import JSONText
+import LinkDiagnosis
 import TestSupport
 import Testing
 
@@ -37,12 +38,12 @@ import Testing
     private static func difference(
         asker: MemberSnapshot,
         witness: MemberSnapshot
-    ) throws -> ClusterDiagnosis.Difference {
+    ) throws -> ViewComparison.Difference {
         var view = ClusterView(version: "1", clock: now)
         view.addMembers(witness, unless: ClusterView.digest(of: asker))
         let read = try ClusterView(json: view.json)
-        let known = ClusterDiagnosis.KnownMembers(asker, at: now)
-        return ClusterDiagnosis.Difference(read, of: "member-1001", known)
+        let known = ViewComparison.KnownMembers(asker, at: now)
+        return ViewComparison.Difference(read, of: "member-1001", known)
     }
 
     @Test func `the view of a healthy cluster of a thousand has 200 bytes`() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Messaging
 import Synchronization
 import TestSupport
@@ -41,8 +42,45 @@ import Testing
                 let doctor: DoctorBody = try station.served.ask("GET /doctor").decoded()
                 #expect(doctor.ok && doctor.findings == [], "\(doctor.findings)")
                 #expect(doctor.asked == 3 && doctor.answered == 3 && doctor.silent == [])
+                #expect(doctor.pairsTested == 3 && doctor.pairs == 3 && doctor.links == nil)
             }
         }
+    }
+
+    @Test func `each link is tested with small and large packets, over UDP and TCP`() async throws {
+        try await Self.withCluster(["one", "two"]) { stations in
+            let doctor: DoctorBody = try stations[0].served.ask("GET /doctor?links=true").decoded()
+            let links = try #require(doctor.links)
+            #expect(
+                links.map { "\($0.from) \($0.to) \($0.state)" } == ["one two ok", "two one ok"]
+            )
+            for link in links {
+                #expect(link.smallPings.sent >= 24 && link.smallPings.lost == 0)
+                #expect(link.largePings.sent >= 4 && link.largePings.lost == 0)
+                #expect(link.connection == "answered" && link.bulk == "answered")
+                #expect(link.segments.sent > 0 && link.roundTripMilliseconds != nil)
+            }
+        }
+    }
+
+    @Test func `a request to test what is no member sends nothing there`() async throws {
+        try await Self.withCluster(["one", "two"]) { stations in
+            let address = stations[0].node.boundAddress
+            let request = TrialRequest(["one", address], isThorough: false, limit: .seconds(2))
+            let order = CallOrder("two", "pingd.test", body: request.encoded, timeout: .seconds(20))
+            let reply = try await order.reply(atMost: 1_024, by: stations[0].node.call)
+            let trials = [reply.prefix(15), reply.suffix(15)].map { LinkTrial(Array($0)) }
+            #expect(trials[0]?.small.sent == 24 && trials[1] == LinkTrial())
+        }
+    }
+
+    @Test func `a request that is cut short, or names too many, is malformed`() {
+        let request = TrialRequest(["web1", "wéb2"], isThorough: true, limit: .milliseconds(1_500))
+        #expect(TrialRequest(request.encoded) == request)
+        #expect(TrialRequest(Array(request.encoded.dropLast())) == nil)
+        #expect(TrialRequest([0, 0]) == nil)
+        #expect(TrialRequest([0, 0, 0] + Array(repeating: 0, count: 65)) == nil)
+        #expect(TrialRequest([0, 255, 255])?.size.limit == TrialSize.longest)
     }
 
     @Test func `a node that ended is found by status and doctor, with the cause`() async throws {
@@ -94,6 +132,9 @@ import Testing
         #expect(body.silent.map(\.member) == ["mute", "odd", "old"])
         #expect(body.asked == 4 && body.answered == 1)
         #expect(body.silent.allSatisfy { $0.reason.hasSuffix(".") })
+        // The links to all three work, but the doctor has heard nothing of two.
+        #expect(!body.ok && body.verdict == "unknown" && body.findings == [])
+        #expect(body.unchecked == ["mute and odd did not answer the doctor."])
     }
 
     @Test func `a member that answers with megabytes is cut off`() async throws {
@@ -115,7 +156,7 @@ import Testing
         #expect(body.ok && body.asked == 1 && body.silent == [])
     }
 
-    @Test(arguments: ["timeout=x", "timeout=0ms", "timeout=2h", "colour=red"])
+    @Test(arguments: ["timeout=x", "timeout=0ms", "timeout=2h", "colour=red", "links=1"])
     func `a parameter that cannot be meant is refused`(query: String) async throws {
         try await ServedNode.run { served in
             let answer = try served.ask("GET /doctor?\(query)")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
 import TestSupport
 import Testing

@@ -35,7 +35,7 @@ import Testing
             }
         ),
         ("self-impaired", { $0.growth.counts.values["pauses"] = 2 }),
-        ("self-impaired", { $0.growth.counts.values["refutations"] = 4 }),
+        ("address-lost", { $0.lostAddress = "10.0.0.1" }),
         ("self-impaired", { $0.healthScore = 3 }),
         ("packets-lost", { $0.growth.counts.values["packets-overrun"] = 1 }),
         ("incompatible-versions", { $0.growth.counts.values["dropped-incompatible-versions"] = 1 }),
@@ -72,9 +72,9 @@ import Testing
             node.healthScore = 2
             node.queues.values = ["messages-waiting": 900, "outbox-messages": 40_000]
             node.growth.counts.values = [
-                "pauses": 1, "refutations": 3, "dropped-packet-malformed": 500,
+                "pauses": 1, "refutations": 9, "dropped-packet-malformed": 500,
                 "dropped-packet-label-mismatch": 5, "copies-lane-sent": 1_000,
-                "copies-lane-timed-out": 20,
+                "copies-lane-timed-out": 20, "dropped-unawaited-acks": 900,
             ]
             (node.openDescriptors, node.maximumDescriptors) = (500, 1_024)
             node.stored = .init(behind: [("billing", 50_000)])

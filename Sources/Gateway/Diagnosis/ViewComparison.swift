@@ -1,10 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
 
+/// Finds where the views of several members differ, and what each says of itself.
+struct ViewComparison: Sendable {
+    /// A member that has told its view.
+    struct Witness: Sendable {
+        var name: String
+        /// The view without the lists of living members.
+        var view: ClusterView
+        /// Living members that it does not know, and members that only it knows.
+        var difference = Difference()
+        /// How far its clock is ahead of the asker's, in milliseconds.
+        var clockOffset: Int64 = 0
+        /// The greatest error of `clockOffset`.
+        var clockError: Int64 = 0
+    }
+
+    /// The name of the node that asks.
+    let asker: String
+    /// The asker is one of them.
+    let witnesses: [Witness]
+
+    /// The findings beside the faults of links.
+    func findings(_ conclusion: DoctorRun.Conclusion) -> [FindingBody] {
+        let faulty = Set(conclusion.faults.flatMap(\.scope.members))
+        let reached = Set(conclusion.states.filter { $0.value.cause == nil }.keys.map(\.to))
+        return wrongDeaths(among: reached.subtracting(faulty), butFor: faulty) + memberships + nodes
+    }
+
+    /// Members that answer, though some consider them dead.
+    private func wrongDeaths(among reached: Set<String>, butFor faulty: Set<String>)
+        -> [FindingBody]
+    {
+        var accusers: [String: [String]] = [:]
+        for witness in witnesses where !faulty.contains(witness.name) {
+            for trouble in witness.view.troubles
+            where trouble.state == .dead && reached.contains(trouble.name) {
+                accusers[trouble.name, default: []].append(witness.name)
+            }
+        }
+        return accusers.sorted { $0.key < $1.key }.prefix(20).map { name, accusers in
+            FindingBody(
+                .viewsDiffer,
+                .warning,
+                of: name,
+                "\(name) answers pings, but is dead for \(accusers.inWords).",
+                advice: "If that lasts for a minute, run pingctl status at \(name): it may not "
+                    + "have joined."
+            )
+        }
+    }
+}
+
 /// Findings about members that some members do not know.
-extension ClusterDiagnosis {
+extension ViewComparison {
     /// How the living members that two nodes know differ.
     ///
     /// It is worked out when a view comes, so that no view's whole list is kept.
@@ -107,7 +159,7 @@ extension ClusterDiagnosis {
 }
 
 /// Findings about the members themselves.
-extension ClusterDiagnosis {
+extension ViewComparison {
     /// Smaller differences between clocks are not reported, in milliseconds.
     private static let clockTolerance: Int64 = 2_000
     /// Members with the same finding that get one each.
@@ -117,7 +169,7 @@ extension ClusterDiagnosis {
 
     /// What the members have found out about themselves; one finding for many with the same.
     private var own: [FindingBody] {
-        let known = Set(FindingCode.everyCode)
+        let known = FindingCode.everyCode
         let findings = witnesses.flatMap { witness in
             witness.view.findings.filter { known.contains($0.code) }.map { finding in
                 var finding = finding
@@ -174,14 +226,14 @@ extension ClusterDiagnosis {
     private var versions: [FindingBody] {
         let versions = Dictionary(grouping: witnesses, by: \.view.version)
             .sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
-        guard versions.count > 1, let most = versions.first else { return [] }
+        guard versions.count > 1 else { return [] }
         return [
             FindingBody(
                 .versionsDiffer,
                 .note,
-                "Not all members run pingd \(most.key).",
+                "The members run \(versions.count) versions of pingd.",
                 advice:
-                    "Update the other members at a convenient time; the versions work together.",
+                    "Update the older members at a convenient time; the versions work together.",
                 evidence: versions.prefix(10).map { version, members in
                     "\(version): \(members.map(\.name).sorted().inWords)."
                 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import LinkDiagnosis
 import Memberlist
 import TestSupport
 import Testing
 
 @testable import Gateway
 
-/// From the views of several members to one finding for each cause.
-@Suite(.scoped) struct ClusterDiagnosisTests {
-    private typealias Witness = ClusterDiagnosis.Witness
+/// What the views of several members say together, beside the faults of links.
+@Suite(.scoped) struct ViewComparisonTests {
+    private typealias Witness = ViewComparison.Witness
     private static let now: Int64 = 1_795_341_600_000
 
     private static func trouble(
@@ -43,8 +44,23 @@ import Testing
         return Witness(name: name, view: view, clockOffset: clockOffset, clockError: 10)
     }
 
+    /// The findings if web1 has found that db-1 answers.
+    private static func compare(_ witnesses: [Witness]) -> [FindingBody] {
+        var run = DoctorRun(
+            asker: "web1",
+            living: ["db-1"],
+            testers: [],
+            dead: [],
+            probeTimeout: .milliseconds(500),
+            limit: .seconds(2),
+            seed: 1
+        )
+        run.add(.flawless, of: Link(from: "web1", to: "db-1"), isSecond: false)
+        return ViewComparison(asker: "web1", witnesses: witnesses).findings(run.conclusion())
+    }
+
     private static func findings(_ witnesses: Witness...) -> [FindingBody] {
-        let findings = ClusterDiagnosis(asker: "web1", witnesses: witnesses).findings
+        let findings = compare(witnesses)
         for finding in findings {
             #expect(FindingCode.everyCode.contains(finding.code))
             #expect(finding.summary.hasSuffix("."), "\(finding.summary)")
@@ -56,111 +72,27 @@ import Testing
 
     /// `code member`, for each finding.
     private static func found(_ witnesses: Witness...) -> [String] {
-        ClusterDiagnosis(asker: "web1", witnesses: witnesses).findings
-            .map { "\($0.code) \($0.member ?? "-")" }
+        compare(witnesses).map { "\($0.code) \($0.member ?? "-")" }
     }
 
     @Test func `members that agree that all is well give no finding`() {
         #expect(Self.found(Self.witness("web1"), Self.witness("web2"), Self.witness("db-1")) == [])
     }
 
-    @Test func `five witnesses of one death make one finding that names them`() throws {
-        let dead = Self.trouble("db-1", .processEnded, .dead)
-        let heard = Self.trouble("db-1", .reportedByOthers, .dead)
-        let findings = Self.findings(
-            Self.witness("web1", [heard]),
-            Self.witness("web2", [dead]),
-            Self.witness("web3", [heard]),
-            Self.witness("web4", [dead]),
-            Self.witness("web5", [heard])
-        )
-        #expect(findings.map(\.code) == ["process-ended"])
-        #expect(findings[0].member == "db-1" && findings[0].severity == "error")
-        #expect(
-            findings[0].evidence.contains(
-                "web1, web3, web4 and 1 more also reported a problem with it."
-            )
-        )
-    }
-
-    @Test func `a member whose UDP is blocked is named, and not those that it blames`() {
-        let blamed = ["web1", "web2", "web3"].map { Self.trouble($0, .udpBlocked) }
-        let blocked = Self.trouble("db-1", .udpBlocked)
-        #expect(
-            Self.found(
-                Self.witness("web1", [blocked]),
-                Self.witness("web2", [blocked]),
-                Self.witness("web3", [blocked]),
-                Self.witness("db-1", blamed)
-            ) == ["udp-blocked db-1"]
-        )
-        // Of two, the other one.
-        #expect(
-            Self.found(
-                Self.witness("web1", [blocked]),
-                Self.witness("db-1", [Self.trouble("web1", .udpBlocked)])
-            ) == ["udp-blocked db-1"]
-        )
-    }
-
-    @Test func `a way that is blocked between two is told with both names`() {
-        let findings = Self.findings(
-            Self.witness("web1"),
-            Self.witness("web2", [Self.trouble("db-1", .oneWay)]),
-            Self.witness("web3"),
-            Self.witness("db-1", [Self.trouble("web2", .unreachable)])
-        )
-        #expect(findings.map(\.code) == ["one-way"])
-        #expect(findings[0].summary.contains("web2") && findings[0].summary.contains("db-1"))
-    }
-
-    @Test func `a member that alone has trouble with all others is at fault itself`() {
-        let blamed = ["web1", "web2", "web3"].map { Self.trouble($0, .unreachable, .suspect) }
-        #expect(
-            Self.found(
-                Self.witness("web1"),
-                Self.witness("web2"),
-                Self.witness("web3"),
-                Self.witness("db-1", blamed)
-            ) == ["unreachable db-1"]
-        )
-    }
-
-    @Test func `a member that is dead for one and alive for the others has views that differ`() {
+    @Test func `a member that answers pings and is dead for some has views that differ`() {
         let findings = Self.findings(
             Self.witness("web1"),
             Self.witness("web2", [Self.trouble("db-1", nil, .dead)]),
-            Self.witness("web3"),
-            Self.witness("db-1")
+            Self.witness("web3", [Self.trouble("db-1", .reportedByOthers, .dead)])
         )
         #expect(findings.map(\.code) == ["views-differ"])
-        #expect(findings[0].since != nil && findings[0].summary.contains("web2"))
+        #expect(findings[0].summary == "db-1 answers pings, but is dead for web2 and web3.")
     }
 
-    @Test func `a name that two nodes use is one finding, also with its owner among the views`() {
-        let claimed = Self.trouble("db-1", .nameClaimed)
-        #expect(
-            Self.found(
-                Self.witness("web1", [claimed]),
-                Self.witness("web2"),
-                Self.witness("web3"),
-                Self.witness("db-1", [claimed])
-            ) == ["name-claimed db-1"]
-        )
-    }
-
-    @Test func `two deaths are two findings, many of one cause are one`() {
-        let two = [
-            Self.trouble("db-1", .processEnded, .dead), Self.trouble("db-2", .unresponsive, .dead),
-        ]
-        #expect(
-            Set(Self.found(Self.witness("web1", two), Self.witness("web2", two)))
-                == ["process-ended db-1", "unresponsive db-2"]
-        )
-        let many = (1...60).map { Self.trouble("db-\($0)", .processEnded, .dead) }
-        let findings = Self.findings(Self.witness("web1", many), Self.witness("web2", many))
-        #expect(findings.map(\.member) == [nil])
-        #expect(findings[0].summary.hasPrefix("60 members "))
+    @Test func `a dead member that some have never known is not called alive`() {
+        let dead = Self.trouble("db-9", .processEnded, .dead)
+        let witnesses = [Self.witness("web1", [dead]), Self.witness("web2"), Self.witness("web3")]
+        #expect(Self.compare(witnesses) == [])
     }
 
     @Test func `a clock that differs from most is named; of two nobody knows which`() {

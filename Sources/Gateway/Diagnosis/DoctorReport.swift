@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import LinkDiagnosis
+import Memberlist
+import Reactor
+
+/// Collects what members answer during a run of the doctor, and makes the response of it.
+struct DoctorReport: Sendable {
+    private var witnesses: [String: ViewComparison.Witness] = [:]
+    /// Why members have given no view or no trials, a sentence each.
+    private var silent: [String: String] = [:]
+    /// Silent members that run a release without views; others can try them all the same.
+    private var older: Set<String> = []
+
+    mutating func add(_ answer: ViewExchange.PeerView, of name: String) {
+        switch answer {
+        case .view(let witness): witnesses[name] = witness
+        case .notAsked: break
+        case .silent(let reason): silent[name] = reason
+        case .older:
+            silent[name] = "It runs an older pingd, which does not support this."
+            older.insert(name)
+        }
+    }
+
+    mutating func add(
+        _ result: Result<[String: LinkTrial], TrialFailure>,
+        of tester: String,
+        to run: inout DoctorRun,
+        isSecond: Bool
+    ) {
+        switch result {
+        case .success(let trials):
+            for (target, trial) in trials {
+                run.add(trial, of: Link(from: tester, to: target), isSecond: isSecond)
+            }
+        case .failure(.malformed): silent[tester] = silent[tester] ?? ViewExchange.unreadable
+        case .failure(.call(let error)):
+            guard case .silent(let reason) = ViewExchange.answer(to: error) else { return }
+            silent[tester] = silent[tester] ?? reason
+        }
+    }
+
+    /// Ignores a member that has left during the run.
+    mutating func excuse(_ name: String) { (witnesses[name], silent[name]) = (nil, nil) }
+
+    /// What this node and the members that have answered know from their ordinary traffic.
+    func troubles(with own: SelfExamination.Result) -> [Link: MemberTrouble] {
+        var troubles: [Link: MemberTrouble] = [:]
+        for trouble in own.troubles {
+            troubles[Link(from: own.report.name, to: trouble.name)] = trouble
+        }
+        for witness in witnesses.values {
+            for var trouble in witness.view.troubles {
+                trouble.since = max(0, trouble.since &- witness.clockOffset)
+                troubles[Link(from: witness.name, to: trouble.name)] = trouble
+            }
+        }
+        return troubles
+    }
+
+    func body(
+        _ conclusion: DoctorRun.Conclusion,
+        own: SelfExamination.Result,
+        _ view: ClusterView
+    ) -> DoctorBody {
+        let comparison = ViewComparison(
+            asker: own.report.name,
+            witnesses: [.init(name: own.report.name, view: view)]
+                + witnesses.values.sorted { $0.name < $1.name }
+        )
+        let words = FaultReport(
+            roster: own.roster,
+            troubles: troubles(with: own),
+            trials: conclusion.trials,
+            probeTimeout: own.report.probeTimeout
+        )
+        let findings = words.findings(of: conclusion.faults) + comparison.findings(conclusion)
+        let asked = Set(witnesses.keys).union(silent.keys)
+        var body = DoctorBody(
+            at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),
+            asked: 1 + asked.count,
+            answered: 1 + asked.count - silent.count,
+            silent: silent.sorted { $0.key < $1.key }.map { .init(member: $0, reason: $1) },
+            findings: findings.withoutEffects.bySeverity,
+            unchecked: own.unchecked + unchecked(conclusion)
+        )
+        let living = Set(own.roster.members.filter(\.isPresent).map(\.name))
+        let tested = conclusion.trials.keys.filter { living.isSuperset(of: [$0.from, $0.to]) }
+        body.pairsTested = Set(tested.map(\.pair)).count
+        body.pairs = living.count * max(0, living.count - 1) / 2
+        body.links = conclusion.trials.sorted { $0.key < $1.key }.map { link, trial in
+            LinkBody(link, trial, conclusion.states[link])
+        }
+        return body
+    }
+
+    /// What could not be checked, and no fault explains.
+    private func unchecked(_ conclusion: DoctorRun.Conclusion) -> [String] {
+        let explained = Set(conclusion.faults.flatMap { $0.links.flatMap { [$0.from, $0.to] } })
+        let mute = Set(silent.keys).subtracting(older).subtracting(explained).sorted()
+        let untried = conclusion.untried.filter { !mute.contains($0) && !explained.contains($0) }
+        var sentences: [String] = []
+        if !mute.isEmpty { sentences.append("\(mute.inWords) did not answer the doctor.") }
+        if !untried.isEmpty { sentences.append("No link to \(untried.inWords) could be tested.") }
+        if !conclusion.doubts.isEmpty {
+            let links = conclusion.doubts.map { "from \($0.from) to \($0.to)" }
+            sentences.append(
+                "Answers were late \(links.inWords); run the doctor again, with a longer timeout."
+            )
+        }
+        return sentences
+    }
+}
+
+extension LinkBody {
+    /// - Parameter state: `nil` if the trial is too doubtful to count.
+    fileprivate init(_ link: Link, _ trial: LinkTrial, _ state: LinkState?) {
+        // TCP has a round trip also to the kernel of a process that hangs.
+        let isAnswered = trial.roundTrip != nil || trial.connection == .answered
+        let roundTrip = isAnswered ? trial.slowerRoundTrip : nil
+        self.init(
+            from: link.from,
+            to: link.to,
+            state: state.map { $0.cause?.rawValue ?? "ok" } ?? "unknown",
+            roundTripMilliseconds: roundTrip.map { $0 / .milliseconds(1) },
+            smallPings: Packets(sent: trial.small.sent, lost: trial.small.lost),
+            largePings: Packets(sent: trial.large.sent, lost: trial.large.lost),
+            segments: Packets(sent: trial.segments.sent, lost: trial.segments.lost),
+            connection: trial.connection.rawValue,
+            bulk: trial.bulk.rawValue
+        )
+    }
+}

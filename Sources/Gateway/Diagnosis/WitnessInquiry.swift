@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LinkDiagnosis
+import Memberlist
+
+/// Asks the members that found another one silent why that is so, for a node that knows it only
+/// from them.
+struct WitnessInquiry: Sendable {
+    /// Witnesses that are asked for one answer to a client.
+    private static let limit = 3
+    private static let timeout = Duration.seconds(1)
+
+    let exchange: ViewExchange
+    let history: MemberHistory
+
+    /// Completes the troubles that this node cannot explain itself.
+    func explain(
+        _ troubles: [MemberTrouble],
+        in roster: MemberSnapshot
+    ) async -> [MemberTrouble] {
+        let unclear = Set(troubles.filter(\.needsWitness).map(\.name))
+        let witnesses = witnesses(of: unclear, in: roster)
+        guard !witnesses.isEmpty else { return troubles }
+        let known = ViewComparison.KnownMembers(roster, at: 0)
+        let digest = ClusterView.digest(of: roster)
+        var answers: [String: (witness: String, trouble: MemberTrouble)] = [:]
+        await withTaskGroup(of: ViewExchange.PeerView.self) { group in
+            for name in witnesses {
+                group.addTask { [exchange] in
+                    await exchange.ask(name, knowing: known, digest, within: Self.timeout)
+                }
+            }
+            for await case .view(let witness) in group {
+                for trouble in witness.view.troubles
+                where unclear.contains(trouble.name) && !trouble.needsWitness {
+                    answers[trouble.name] = (witness.name, trouble)
+                }
+            }
+        }
+        return troubles.map { trouble in
+            guard let (witness, answer) = answers[trouble.name] else { return trouble }
+            var trouble = trouble
+            trouble.diagnosis = answer.diagnosis
+            trouble.evidence = ["Reported by \(witness)."] + answer.evidence
+            return trouble
+        }
+    }
+
+    /// The living members that found most of these silent.
+    private func witnesses(of unclear: Set<String>, in roster: MemberSnapshot) -> [String] {
+        guard !unclear.isEmpty else { return [] }
+        var counts: [String: Int] = [:]
+        for (name, observations) in history.troubles where unclear.contains(name) {
+            for witness in observations.witnesses { counts[witness, default: 0] += 1 }
+        }
+        return counts.filter { roster.member(named: $0.key)?.state == .alive }
+            .sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+            .prefix(Self.limit).map(\.key)
+    }
+}
+
+extension MemberTrouble {
+    /// Whether this node knows of the trouble only from others.
+    fileprivate var needsWitness: Bool {
+        switch diagnosis?.cause {
+        case nil, .reportedByOthers, .selfImpaired: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LinkDiagnosis
+import TestSupport
+import Testing
+
+/// Who tries whom, and what two trials of a link mean together.
+@Suite(.scoped) struct DoctorRunTests {
+    private static let link = Link(from: "n0", to: "n1")
+
+    private static func run(members: Int, limit: Duration = .seconds(2)) -> DoctorRun {
+        let others = (1..<members).map { "n\($0)" }
+        return DoctorRun(
+            asker: "n0",
+            living: others,
+            testers: others,
+            dead: [],
+            probeTimeout: .milliseconds(500),
+            limit: limit,
+            seed: 7
+        )
+    }
+
+    private static func trial(lost: Int = 0, roundTrip: Int = 1) -> LinkTrial {
+        var trial = LinkTrial()
+        (trial.small, trial.large) = (PacketTally(sent: 24, lost: lost), PacketTally(sent: 4))
+        trial.roundTrip = lost < 24 ? .milliseconds(roundTrip) : nil
+        (trial.connection, trial.bulk) = (.answered, .answered)
+        return trial
+    }
+
+    private static func conclude(
+        _ trials: LinkTrial...,
+        limit: Duration = .seconds(2)
+    ) -> DoctorRun.Conclusion {
+        var run = run(members: 2, limit: limit)
+        for (index, trial) in trials.enumerated() { run.add(trial, of: link, isSecond: index > 0) }
+        return run.conclusion()
+    }
+
+    @Test(arguments: [2, 3, 64]) func `a small cluster tries all pairs`(members: Int) {
+        let round = Self.run(members: members).firstRound()
+        #expect(round.count == members)
+        #expect(round.allSatisfy { Set($1).subtracting([$0]).count == members - 1 })
+    }
+
+    @Test(arguments: [65, 200, 5_000])
+    func `a large cluster tries each member, with bounded work for each`(members: Int) {
+        let round = Self.run(members: members).firstRound()
+        #expect(Set(round.values.joined()).count == members)
+        #expect(round.values.joined().count <= 4 * members)
+        #expect(round.count <= DoctorRun.testerLimit)
+        #expect(round.values.allSatisfy { $0.count <= DoctorRun.targetLimit })
+    }
+
+    @Test func `only a link that has lost something is tried again, in both directions`() {
+        var run = Self.run(members: 3)
+        for (tester, targets) in run.firstRound() {
+            for target in targets {
+                run.add(Self.trial(), of: Link(from: tester, to: target), isSecond: false)
+            }
+        }
+        #expect(run.secondRound() == [:])
+        run.add(Self.trial(lost: 1), of: Self.link, isSecond: false)
+        #expect(run.secondRound() == ["n0": ["n1"], "n1": ["n0"]])
+    }
+
+    @Test func `a few lost packets are no fault, but those of both trials add up`() {
+        #expect(Self.conclude(Self.trial(lost: 2), Self.trial(lost: 1)).faults == [])
+        let lossy = Self.conclude(Self.trial(lost: 2), Self.trial(lost: 3))
+        #expect(lossy.faults.map(\.cause) == [.lossy])
+    }
+
+    @Test func `what fails once is not called well`() {
+        #expect(
+            Self.conclude(Self.trial(lost: 24), Self.trial()).faults.map(\.cause) == [.flapping]
+        )
+        let paused = Self.conclude(Self.trial(roundTrip: 700), Self.trial())
+        #expect(paused.faults == [] && paused.doubts == [Self.link])
+    }
+
+    @Test func `silence proves nothing if the trial had too little time`() {
+        let hurried = Self.conclude(Self.trial(lost: 24), limit: .milliseconds(80))
+        #expect(hurried.faults == [] && hurried.doubts == [Self.link])
+    }
+
+    @Test func `a tester that was paused itself blames no other member`() {
+        var late = Self.trial(roundTrip: 900)
+        late.isStalled = true
+        #expect(Self.conclude(late, late).faults == [] && Self.conclude(late).doubts == [Self.link])
+    }
+
+    @Test func `a member without a trial is untried, unless it has left`() {
+        var run = Self.run(members: 3)
+        #expect(run.conclusion().untried == ["n1", "n2"])
+        run.add(Self.trial(lost: 24), of: Self.link, isSecond: false)
+        run.excuse("n1")
+        #expect(run.conclusion().untried == ["n2"] && run.conclusion().faults == [])
+    }
+}
