@@ -75,6 +75,40 @@ extension RealPrograms {
             try page.close()
         }
 
+        @Test func `the doctor runs on request, has a matrix for the keyboard, and grows old`()
+            throws
+        {
+            let node = try NodeProcess.local("node1")
+            let other = try NodeProcess.local("node2", ["--join", node.address])
+            let page = try BrowserPage()
+            try page.go(to: node.url)
+            try page.waits("both members", until: Self.isLive(2))
+            let asked = page.events("Network.requestWillBeSent").compactMap {
+                ($0["request"] as? [String: Any])?["url"] as? String
+            }
+            #expect(!asked.contains { $0.contains("/doctor") })
+            try page.run("document.getElementById('examine').click()")
+            try page.waits(
+                "the matrix",
+                within: .seconds(40),
+                until: "document.querySelectorAll('#matrix [role=gridcell]').length === 4"
+            )
+            try page.run("document.querySelector('#matrix [tabindex]').focus()")
+            for key in ["Home", "ArrowUp", "ArrowRight"] { try page.press(key) }
+            let measured: String = try page.text(of: "measured")
+            #expect(measured.hasPrefix("node1 to node2: "))
+            other.program.send(signal: SIGTERM)
+            try page.waits(
+                "that the result is old",
+                until: """
+                    document.getElementById('doctor-verdict').textContent.startsWith('Old result')
+                      && document.getElementById('doctor-note').textContent.includes('changed')
+                    """
+            )
+            #expect(page.complaints == [])
+            try page.close()
+        }
+
         @Test func `the address has the filters, and a state's chip shows that state alone`() throws
         {
             let node = try NodeProcess.local("web-1", ["--meta", "zone=1a"])

@@ -28,6 +28,11 @@ extension RealPrograms {
               .map(row => row.dataset.name + ' ' + row.dataset.state)
             """
 
+        private static let send: String = """
+            document.getElementById('text').value = 'hello';
+            document.getElementById('send-button').click()
+            """
+
         private static func isLive(_ rows: Int) -> String {
             "document.documentElement?.dataset.link === 'live' && "
                 + "document.querySelectorAll('#rows tr').length === \(rows)"
@@ -111,7 +116,7 @@ extension RealPrograms {
                 "the news to a screen reader",
                 until: "document.getElementById('say').textContent.includes('cache1 is dead')"
             )
-            try page.run("document.getElementById('send-button').click()")
+            try page.run(Self.send)
             try page.waits(
                 "what became of the message",
                 until: "document.querySelectorAll('#result li').length === 3"
@@ -164,7 +169,7 @@ extension RealPrograms {
             try page.go(to: node.url)
             try page.waits("both members", until: Self.isLive(2))
             other.program.send(signal: SIGKILL)
-            try page.run("document.getElementById('send-button').click()")
+            try page.run(Self.send)
             try page.waits("a result", until: "document.querySelector('#result > *')")
             try page.waits("who is dead", until: "document.querySelector('.badge.dead')")
             for scheme in ["light", "dark"] {
@@ -234,7 +239,7 @@ extension RealPrograms {
                 visited.append(now[1])
             }
             let wanted = [
-                "filter", "pause", "to", "key", "value", "send-button", "shortcuts", "api",
+                "examine", "filter", "pause", "to", "text", "send-button", "shortcuts", "api",
             ]
             #expect(visited.filter(wanted.contains) == wanted, "the order was \(visited)")
             try page.run("document.activeElement.blur()")

@@ -25,14 +25,17 @@ struct DashboardPage: Sendable {
         frame: EmbeddedFiles.page_html,
         styles: [
             EmbeddedFiles.page_css, EmbeddedFiles.status_css, EmbeddedFiles.members_css,
-            EmbeddedFiles.stream_css, EmbeddedFiles.send_css, EmbeddedFiles.media_css,
+            EmbeddedFiles.stream_css, EmbeddedFiles.send_css, EmbeddedFiles.doctor_css,
+            EmbeddedFiles.media_css,
         ],
         scripts: [
             EmbeddedFiles.text_js, EmbeddedFiles.ask_js, EmbeddedFiles.cluster_js,
-            EmbeddedFiles.connection_js, EmbeddedFiles.status_js,
+            EmbeddedFiles.connection_js, EmbeddedFiles.findings_js, EmbeddedFiles.status_js,
+            EmbeddedFiles.matrix_js, EmbeddedFiles.doctor_js,
             EmbeddedFiles.figures_js, EmbeddedFiles.chart_js, EmbeddedFiles.samples_js,
-            EmbeddedFiles.members_js, EmbeddedFiles.member_js, EmbeddedFiles.stream_js,
-            EmbeddedFiles.map_js, EmbeddedFiles.send_js, EmbeddedFiles.page_js,
+            EmbeddedFiles.members_js, EmbeddedFiles.groups_js, EmbeddedFiles.member_js,
+            EmbeddedFiles.stream_js, EmbeddedFiles.map_js, EmbeddedFiles.send_js,
+            EmbeddedFiles.consumers_js, EmbeddedFiles.page_js,
         ]
     )
 

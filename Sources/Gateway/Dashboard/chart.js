@@ -10,7 +10,7 @@ const drawn = (name, attributes, ...children) => {
 
 /* At most four round numbers that cover the values from `low` to `high`. */
 const ticks = (low, high, isWhole) => {
-  const raw = Math.max(high - low, isWhole ? 1 : 1e-6) / 2;
+  const raw = Math.max(high - low || 1, isWhole ? 1 : 1e-6) / 2;
   const power = 10 ** Math.floor(Math.log10(raw));
   let step = power * [1, 2, 5, 10].find(factor => factor * power >= raw * 0.999);
   if (isWhole) step = Math.max(1, step);

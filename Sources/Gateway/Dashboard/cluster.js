@@ -10,6 +10,10 @@ let status = null;
 let fetching = null, changedMeanwhile = [], verifyTimer = null, fetchTime = 0;
 /* Names of members whose state has changed since they were painted. */
 const fresh = new Set();
+const noteChange = name => {
+  fresh.add(name);
+  doctor.outdate("Members have changed since.");
+};
 
 const roundTrip = member => member.state !== "alive" || member.self ? undefined
   : probes.get(member.name)?.rttMs;
@@ -49,7 +53,7 @@ const take = (body, etag) => {
   const next = new Map();
   for (const member of body.members) {
     const before = members.get(member.name);
-    if (members.size > 0 && before?.state !== member.state) fresh.add(member.name);
+    if (members.size > 0 && before?.state !== member.state) noteChange(member.name);
     next.set(member.name, member);
   }
   members = next;
@@ -63,7 +67,7 @@ const apply = member => {
   const before = members.get(member.name);
   if (before !== undefined && (before.incarnation > member.incarnation
     || before.incarnation === member.incarnation && before.since > member.since)) return;
-  if (before?.state !== member.state) fresh.add(member.name);
+  if (before?.state !== member.state) noteChange(member.name);
   members.set(member.name, member);
   // No version of the node looks like this list now, so that 304 would be a wrong answer.
   version = tag = null;
@@ -131,4 +135,5 @@ const startOver = () => {
   isPastKnown = false;
   $("events").replaceChildren();
   samples.clear();
+  doctor.clear();
 };

@@ -43,7 +43,10 @@ const session = async signal => {
   const aborted = new Promise((_, fail) => {
     signal.addEventListener("abort", () => fail(signal.reason));
   });
-  const reading = read(response.body.getReader(), signal);
+  const reading = read(response.body.getReader(), signal, (type, text, id) => {
+    if (id !== null) lastEvent = id;
+    if (text !== "") happened(type, text, id, signal);
+  });
   const ended = Promise.race([reading, aborted]);
   ended.catch(() => {});
   tag = null;
@@ -65,7 +68,8 @@ const poll = async signal => {
     if (!document.hidden) {
       await Promise.all([loadReport(signal), loadProbes(signal)]);
       if (round % 5 === 0) {
-        await Promise.all([loadStatus(signal), loadSamples(signal), loadMember()]);
+        await Promise.all([loadStatus(signal), loadSamples(signal), loadMember(),
+          loadConsumers()]);
       }
       if (round % 8 === 0) await loadMembers(signal);
       paint();
@@ -75,8 +79,8 @@ const poll = async signal => {
   }
 };
 
-/* Reads server-sent events until the stream ends. */
-const read = async (reader, signal) => {
+/* Reads server-sent events until the stream ends; `deliver` gets each type, data and number. */
+const read = async (reader, signal, deliver) => {
   const decoder = new TextDecoder();
   let rest = "", type = "", data = [], id = null;
   for (;;) {
@@ -92,8 +96,7 @@ const read = async (reader, signal) => {
       const line = whole.endsWith("\r") ? whole.slice(0, -1) : whole;
       const colon = line.indexOf(":");
       if (line === "") {
-        if (id !== null) lastEvent = id;
-        if (data.length > 0) happened(type, data.join("\n"), signal);
+        deliver(type, data.join("\n"), id);
         [type, data, id] = ["", [], null];
         continue;
       }
@@ -106,7 +109,7 @@ const read = async (reader, signal) => {
   }
 };
 
-const happened = (type, text, signal) => {
+const happened = (type, text, id, signal) => {
   const event = JSON.parse(text);
   if (type === "gap") {
     log({ topic: "gap", kind: "gap", at: nodeTime(),
@@ -122,7 +125,7 @@ const happened = (type, text, signal) => {
     changed(event.member.name);
     verify(signal);
   } else if (type === "user-event") {
-    log(userEvent(event));
+    log(userEvent(event, id));
   } else if (type !== "receipt") {
     log(messageEvent(type, event));
     radar.pulse(event.from, type);

@@ -90,16 +90,20 @@ const radar = (() => {
     drawRings();
     const size = dots.size > 400 ? 1.6 : dots.size > 60 ? 3 : 6;
     if (dots.size <= 60) drawSpokes();
-    for (const [name, dot] of dots) {
+    const names = dots.size > 24 ? [] : [...dots].map(([name, dot]) => nameBox(name, dot));
+    drawLabels([...names, ...dots.size > 60 ? [] : [...dots.values()].map(dot => {
+      const [x, y] = spot(dot);
+      return { x, y, half: size };
+    })]);
+    for (const dot of dots.values()) {
       const age = now - dot.changedAt;
       if (age < 1400 && !still) {
         moves = true;
         circle(...spot(dot), size + 22 * age / 1400, colour(dot), 1 - age / 1400);
       }
       drawDot(dot, size);
-      if (dots.size <= 24) drawName(name, dot);
     }
-    drawLabels();
+    drawNames(names);
     for (let index = pulses.length - 1; index >= 0; index -= 1) {
       const pulse = pulses[index], share = (now - pulse.at) / 750, dot = dots.get(pulse.name);
       if (share >= 1 || dot === undefined && pulse.name !== null) pulses.splice(index, 1);
@@ -150,18 +154,25 @@ const radar = (() => {
     }
     circle(width / 2, height / 2, reach(), colours.edge, 0.6, [3, 5]);
   };
-  const drawLabels = () => {
+  /* Labels the rings, beside the boxes that are `taken`: each has a centre and half a width. */
+  const drawLabels = taken => {
     context.font = `10px ${colours.font}`;
     context.textAlign = "center";
     for (let power = scale.low; power <= scale.high; power += 1) {
-      label(milliseconds(10 ** power), radius(10 ** power));
+      label(milliseconds(10 ** power), radius(10 ** power), taken);
     }
-    label("no answer", 1);
+    label("no answer", 1, taken);
   };
-  const label = (text, far) => {
-    const x = width / 2 + Math.cos(labelAngle) * far * reach();
-    const y = height / 2 + Math.sin(labelAngle) * far * reach();
+  const label = (text, far, taken) => {
     const half = context.measureText(text).width / 2 + 4;
+    // Tries places along the ring, to both sides in turn. If none is free, dots cover the label.
+    const places = Array.from({ length: 24 }, (_, step) => spot({ far,
+      angle: labelAngle + (step % 2 === 0 ? -1 : 1) * Math.ceil(step / 2) * Math.PI / 12 }));
+    const isFree = ([x, y]) => x >= half && x <= width - half
+      && [{ x: width / 2, y: height / 2, half: 8 }, ...taken]
+        .every(box => Math.abs(box.x - x) > box.half + half || Math.abs(box.y - y) > 15);
+    const [x, y] = places.find(isFree) ?? places[0];
+    taken.push({ x, y, half });
     context.fillStyle = colours.card;
     context.fillRect(x - half, y - 7, 2 * half, 14);
     context.fillStyle = colours.muted;
@@ -205,20 +216,22 @@ const radar = (() => {
     context.arc(x, y, size - 1, Math.PI / 2, 1.5 * Math.PI);
     return context.fill();
   };
-  const drawName = (name, dot) => {
+  /* Where the name of a dot stands: outwards of it, or above or below where there is no room. */
+  const nameBox = (name, dot) => {
     const [x, y] = spot(dot), side = Math.cos(dot.angle);
+    const text = shown(name, 14).replace(/… and .*/, "…");
+    context.font = `600 11px ${colours.font}`;
+    const half = context.measureText(text).width / 2;
+    const wanted = Math.abs(side) > 0.25 ? x + Math.sign(side) * (11 + half) : x;
+    const at = Math.min(Math.max(wanted, half), width - half);
+    const isBeside = Math.abs(side) > 0.25 && at === wanted;
+    return { text, half, x: at, y: y + (isBeside ? 0 : Math.sin(dot.angle) > 0 ? 16 : -16) };
+  };
+  const drawNames = names => {
     context.font = `600 11px ${colours.font}`;
     context.fillStyle = colours.text;
-    context.textAlign = side > 0.25 ? "left" : side < -0.25 ? "right" : "center";
-    const text = shown(name, 14).replace(/… and .*/, "…");
-    const isBeside = context.textAlign !== "center";
-    const half = isBeside ? 0 : context.measureText(text).width / 2;
-    let at = x + (isBeside ? Math.sign(side) * 11 : 0);
-    let down = isBeside ? 4 : Math.sin(dot.angle) > 0 ? 20 : -12;
-    const over = isBeside && (side > 0 ? at + context.measureText(text).width - width
-      : context.measureText(text).width - at);
-    if (over > 0) [at, down] = [at - Math.sign(side) * over, Math.sin(dot.angle) > 0 ? 20 : -12];
-    context.fillText(text, Math.min(Math.max(at, half), width - half), y + down);
+    context.textAlign = "center";
+    for (const { text, x, y } of names) context.fillText(text, x, y + 4);
   };
 
   const nearest = event => {

@@ -16,19 +16,15 @@ const open = name => {
 };
 
 /* Opens a member wherever it is in the table, and leads there. */
-const reveal = name => {
-  if (!listed().some(member => member.name === name)) {
-    only = null;
-    $("filter").value = "";
-    order = null;
-  }
+const reveal = (name, behavior = calm.matches ? "instant" : "smooth") => {
+  if (!listed().some(member => member.name === name)) clearFilters();
   const index = listed().findIndex(member => member.name === name);
   if (index < 0) return;
   limit = Math.max(limit, index + 1);
   open(name);
   paintRows();
   const row = rows.get(name);
-  row.element.scrollIntoView({ block: "center", behavior: calm.matches ? "auto" : "smooth" });
+  row.element.scrollIntoView({ block: "start", behavior });
   row.opener.focus({ preventScroll: true });
 };
 
@@ -39,13 +35,15 @@ const changed = name => {
   openTimer = setTimeout(loadMember, 700);
 };
 
+/* A browser takes the names `.` and `..` for steps in a path, however they are spelt. */
+const fitsPath = name => !/^\.{1,2}$/.test(name);
+
 const loadMember = async () => {
   const name = openName;
   if (name === null || self === null) return;
   let body = null;
   try {
-    // A browser takes the names `.` and `..` for steps in a path, however they are spelt.
-    if (!/^\.{1,2}$/.test(name)) {
+    if (fitsPath(name)) {
       body = await askIfThere(`members/${encodeURIComponent(name)}`, link?.signal);
     }
   } catch { /* The session ends, and says why. */ }
@@ -88,7 +86,8 @@ const fillDetails = () => {
       make("div", { class: "copies" }, make("span", { class: "muted" }, "Copy"),
         copyButton("name", () => openName),
         copyButton("address", () => members.get(openName)?.address ?? ""),
-        copyButton("JSON", () => JSON.stringify(jsonOf(openName), null, 2)))),
+        copyButton("JSON", () => JSON.stringify(jsonOf(openName), null, 2)),
+        ...mayForget(member) ? [forgetButton(member.name)] : [])),
     historyOf(member, opened));
   cell.replaceChildren(next);
 };
@@ -131,6 +130,34 @@ const historyItem = (entry, isNewest, opened) => {
   details.open = opened.has(key) || isNewest && opened.size === 0;
   item.append(details);
   return item;
+};
+
+// Forgetting.
+
+const mayForget = member => ["dead", "left"].includes(member.state) && fitsPath(member.name)
+  && report?.permissions?.includes("operate");
+
+const forgetButton = name => {
+  const button = make("button", { type: "button", class: "forget" }, "Forget this member…");
+  const label = shown(name, LIMITS.name);
+  button.addEventListener("click", async () => {
+    if (!confirm(`Remove ${label} from the lists of all nodes? They stop looking for it.`)) return;
+    button.disabled = true;
+    try {
+      const { body } = await ask(`members/${encodeURIComponent(name)}/forget`, { method: "POST",
+        timeout: 20000, headers: { "Content-Type": "application/json" } });
+      put($("forgotten"), `${label} is forgotten.${body.silent.length === 0 ? ""
+        : ` These did not answer, and may still list it: ${shown(body.silent.join(", "), 600)}.`}`);
+      if (openName === name) open(null);
+      verify(link.signal, 0);
+    } catch (error) {
+      put($("forgotten"), error instanceof Refusal ? shown(error.message, 600)
+        : `The node did not respond; ${label} may have been forgotten.`);
+    }
+    button.disabled = false;
+    $("members").focus();
+  });
+  return button;
 };
 
 // Copying.

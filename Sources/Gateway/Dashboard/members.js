@@ -54,7 +54,7 @@ const listed = () => {
   if (order !== null && sort.by !== "rtt") return order;
   const words = $("filter").value.slice(0, 256).toLowerCase().split(/\s+/).filter(Boolean);
   order = [...members.values()].filter(member => (only === null || member.state === only)
-    && words.every(word => fitsWord(member, word)));
+    && groups.fits(member) && words.every(word => fitsWord(member, word)));
   const compare = ORDERS[sort.by];
   order.sort((a, b) => (sort.down ? -1 : 1) * compare(a, b) || compareNames(a, b));
   return order;
@@ -183,6 +183,11 @@ const place = member => {
 
 // The filters.
 
+const clearFilters = () => {
+  only = null;
+  $("filter").value = "";
+  groups.showAll();
+};
 const refilter = () => {
   order = null;
   limit = LIMITS.rows;
@@ -201,8 +206,7 @@ for (const state of STATES) {
 }
 $("filter").addEventListener("input", refilter);
 $("show-all").addEventListener("click", () => {
-  only = null;
-  $("filter").value = "";
+  clearFilters();
   refilter();
   $("filter").focus();
 });
@@ -230,8 +234,8 @@ let addressTimer = null;
 const keepAddress = () => {
   clearTimeout(addressTimer);
   addressTimer = setTimeout(() => {
-    const parts = [["state", only], ["name", $("filter").value.trim()], ["member", openName]]
-      .filter(([, value]) => value).map(([key, value]) =>
+    const parts = [["state", only], ["name", $("filter").value.trim()], ...groups.address(),
+      ["member", openName]].filter(([, value]) => value).map(([key, value]) =>
         `${key}=${encodeURIComponent(value.toWellFormed?.() ?? value).replace(/%20/g, "+")
           .replace(/%3D/g, "=").replace(/%3A/g, ":")}`);
     const address = parts.length > 0 ? `#${parts.join("&")}` : location.pathname + location.search;
@@ -240,12 +244,22 @@ const keepAddress = () => {
     }
   }, 250);
 };
+/* The member that the address names, until the page has scrolled to it. */
+let linkedName = null;
 const readAddress = () => {
   const parts = new URLSearchParams(location.hash.slice(1));
   only = STATES.includes(parts.get("state")) ? parts.get("state") : null;
   $("filter").value = (parts.get("name") ?? "").slice(0, 256);
-  order = null;
-  open(parts.get("member"));
+  groups.choose((parts.get("by") ?? "").slice(0, 512), (parts.get("group") ?? "").slice(0, 1024));
+  linkedName = parts.get("member");
+  open(linkedName);
+  paint();
+};
+/* Leads to the member of the address, once, when the table is there. */
+const followAddress = () => {
+  const name = linkedName;
+  linkedName = null;
+  if (name !== null && listed().some(member => member.name === name)) reveal(name, "instant");
 };
 addEventListener("hashchange", event => {
   // The timer above may have written the old filters since the address changed.

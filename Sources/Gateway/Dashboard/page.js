@@ -20,16 +20,21 @@ const paintAll = () => {
   if (self === null || $("main").hidden) return;
   put($("self"), shown(self, LIMITS.name));
   $("self").hidden = false;
+  doctor.update();
   paintStatus();
   paintFigures();
+  groups.update();
   paintRows();
+  followAddress();
   paintEvents();
   radar.update();
 };
 
 document.addEventListener("keydown", event => {
   if (!$("shortcuts").checked || event.ctrlKey || event.metaKey || event.altKey || $("main").hidden
-    || event.target.closest("input:not([type=checkbox]):not([type=radio]), textarea")) return;
+    || event.target.closest("input:not([type=checkbox]):not([type=radio]), textarea, select")) {
+    return;
+  }
   const target = { "/": "filter", m: "to" }[event.key];
   if (target !== undefined) {
     event.preventDefault();
@@ -45,6 +50,13 @@ $("filter").addEventListener("keydown", event => {
   refilter();
 });
 
+/* On a phone, the charts come after the members. The element moves, and not only its picture, so
+   that the keyboard and screen readers have the same order. */
+const phone = matchMedia("(max-width: 44rem)");
+const arrange = () => $(phone.matches ? "members" : "doctor").after($("vitals"));
+phone.addEventListener("change", arrange);
+arrange();
+
 const tick = () => {
   if (retryAt !== null) {
     put($("lost-next"), `Retrying in ${Math.max(0, Math.ceil((retryAt - Date.now()) / 1000))} s.`);
@@ -54,6 +66,7 @@ const tick = () => {
     put($("lost-next"), "Retrying now.");
   }
   if (!document.hidden && root.dataset.link === "live") paint();
+  else doctor.update();
 };
 setInterval(tick, 1000);
 

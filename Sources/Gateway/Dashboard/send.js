@@ -63,6 +63,13 @@ const mark = field => {
 form.addEventListener("submit", async event => {
   event.preventDefault();
   mark(null);
+  // Without this, one stray click would send an empty message to all members.
+  const kind = form.elements.kind.value;
+  if ($(kind).value === "") {
+    refuse(kind === "key" ? "Enter a key first." : "Write a message first.");
+    mark(kind);
+    return;
+  }
   let body;
   try {
     body = orderText();

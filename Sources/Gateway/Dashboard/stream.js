@@ -5,7 +5,7 @@ const events = [];
 let unshown = 0, isPaused = false, held = 0;
 /* Whether the events from before the page was opened are in the list. */
 let isPastKnown = false;
-const topics = new Set(["game", "message", "member"]);
+const topics = new Set(["game", "message", "event", "member"]);
 const GAPS = { forgotten: "Some events are missing, because the node keeps only the newest.",
   restarted: "The node restarted; events from that time are missing.",
   undelivered: "Some user events may not have reached the node.",
@@ -26,8 +26,8 @@ const messageEvent = (type, message) => ({
   topic: type === "ping" || type === "pong" ? "game" : "message", kind: type,
   at: Date.parse(message.receivedAt), from: message.from, message, key: message.seq });
 
-const userEvent = event => ({ topic: "message", kind: "event", at: Date.parse(event.at),
-  from: event.from, message: event });
+const userEvent = (event, id) => ({ topic: "event", kind: "event", at: Date.parse(event.at),
+  from: event.from, message: event, key: `event ${id}` });
 
 const log = event => {
   events.push(event);
@@ -41,16 +41,48 @@ const log = event => {
 const loadPast = async signal => {
   if (isPastKnown) return;
   isPastKnown = true;
+  const userEvents = pastUserEvents(signal).then(addPast);
   const [changes, messages] = await Promise.all([askIfThere("history?limit=200", signal),
     newestMessages(100, signal)]);
-  const present = new Set(events.map(event => event.key));
-  const past = [...(changes?.entries ?? []).map(entry => ({ ...memberEvent(entry.type, entry.at,
+  addPast([...(changes?.entries ?? []).map(entry => ({ ...memberEvent(entry.type, entry.at,
     { name: entry.member, incarnation: entry.incarnation }), summary: entry.summary })),
   ...messages.map(message => messageEvent(["ping", "pong"].includes(message.key) ? message.key
-    : "message", message))].filter(event => !present.has(event.key) && !Number.isNaN(event.at));
-  past.sort((a, b) => a.at - b.at);
-  events.unshift(...past.slice(-Math.max(0, LIMITS.events - events.length)));
+    : "message", message))]);
+  await userEvents;
+};
+
+const addPast = past => {
+  const present = new Set(events.map(event => event.key));
+  const missing = past.filter(event => !present.has(event.key) && !Number.isNaN(event.at));
+  if (missing.length === 0) return;
+  events.unshift(...missing);
+  events.sort((a, b) => a.at - b.at);
+  events.splice(0, events.length - LIMITS.events);
   paintEvents(true);
+};
+
+/* The newest user events that the node keeps, from a second stream. That stream does not tell when
+   it has caught up, so it ends at the place of the first stream, or after two quiet seconds. */
+const pastUserEvents = async signal => {
+  const past = [], last = BigInt(lastEvent ?? 0), done = new AbortController();
+  const stop = () => done.abort();
+  let timer = null;
+  signal.addEventListener("abort", stop);
+  try {
+    const response = await ask("events?after=0&types=user-event", { streamed: true,
+      signal: done.signal, timeout: 10000, headers: { Accept: "text/event-stream" } });
+    await read(response.body.getReader(), done.signal, (type, text, id) => {
+      clearTimeout(timer);
+      timer = setTimeout(stop, 2000);
+      if (id === null) return;
+      if (type === "user-event" && BigInt(id) <= last) past.push(userEvent(JSON.parse(text), id));
+      if (past.length > LIMITS.pastEvents) past.shift();
+      if (BigInt(id) >= last) stop();
+    });
+  } catch { /* The stream was stopped, or an older node has no user events. */ }
+  clearTimeout(timer);
+  stop();
+  return past;
 };
 
 /* The node lists messages from the oldest, and answers a number above all with the next one. */
