@@ -79,6 +79,13 @@ let edges: [Target] = [
     module("YAMLText", "CYAML"),
     module("Terminal", "CLinux", "TextForms"),
     .target(
+        name: "Inspection",
+        dependencies: [
+            "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
+            "TextForms",
+        ]
+    ),
+    .target(
         name: "Memberlist",
         dependencies: [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",

@@ -263,6 +263,11 @@ copenssl_loaded copenssl_client(copenssl_text authorities) {
     return loaded;
 }
 
+copenssl_loaded copenssl_identify(copenssl_context context, copenssl_text certificates,
+                                  copenssl_text key) {
+    return flawed(NULL, identify(context.pointer, certificates, key));
+}
+
 void copenssl_context_free(copenssl_context context) {
     if (context.pointer != NULL) libssl.SSL_CTX_free(context.pointer);
 }

@@ -120,7 +120,7 @@ package struct ServerFiles: Equatable, Sendable {
 
 /// The authorities that a client trusts to vouch for servers.
 ///
-/// The proxy uses it for an application that speaks TLS.
+/// The proxy uses it for an application that speaks TLS, and `Inspection` for such members.
 package final class ServerTrust: Equatable, Sendable {
     private let context: copenssl_context
 
@@ -135,6 +135,23 @@ package final class ServerTrust: Equatable, Sendable {
         guard loaded.flaw != COPENSSL_FINE else { return }
         throw loaded.flaw == COPENSSL_BROKEN_AUTHORITY
             ? .brokenCertificate(authorities?.path ?? "") : .noAuthority(authorities?.path ?? "")
+    }
+
+    /// Also shows a certificate to servers that ask for one; without `key`, its file has the key.
+    package convenience init(
+        _ authorities: CertificateFile?,
+        showing certificate: CertificateFile,
+        key: CertificateFile?
+    ) throws(CertificateError) {
+        try self.init(authorities)
+        let files = ServerFiles(certificate: certificate, key: key)
+        let key = key ?? certificate
+        try certificate.requirePEM(isKey: false)
+        try key.requirePEM(isKey: true)
+        let loaded = certificate.withText { certificate in
+            key.withText { copenssl_identify(context, certificate, $0) }
+        }
+        if let error = CertificateError(loaded, files) { throw error }
     }
 
     deinit { copenssl_context_free(context) }

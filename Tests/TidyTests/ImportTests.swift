@@ -46,6 +46,10 @@ import Testing
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
             "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis",
         ],
+        "Inspection": [
+            "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
+            "TextForms",
+        ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms"],
         "pingd": [

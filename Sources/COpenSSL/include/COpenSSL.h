@@ -92,6 +92,10 @@ copenssl_loaded copenssl_server(copenssl_text certificates, copenssl_text key,
                                 copenssl_text authorities);
 /// Makes the side of a client, which trusts these authorities; the system's if there are none.
 copenssl_loaded copenssl_client(copenssl_text authorities);
+/// Gives a client the certificate that it shows, before threads share the context. The result has
+/// only the flaw and its words.
+copenssl_loaded copenssl_identify(copenssl_context context, copenssl_text certificates,
+                                  copenssl_text key);
 void copenssl_context_free(copenssl_context context);
 
 /// Tells when a certificate that a server shows is valid, in seconds since 1970. The server's own

@@ -250,6 +250,8 @@ package enum DecompressionError: Error, Hashable, Sendable {
     case tooLarge(limit: Int)
     /// There are more decompressed bytes for each compressed one than an honest sender produces.
     case ratioExceeded(limit: Int)
+    /// The bytes are not in snappy's block format.
+    case brokenSnappy
 }
 
 extension DecompressionError: CustomStringConvertible {
@@ -261,6 +263,7 @@ extension DecompressionError: CustomStringConvertible {
         case .unknownCode(let code): "the compressed bytes use code \(code) before it exists"
         case .tooLarge(let limit): "the compressed bytes unfold to more than \(limit) bytes"
         case .ratioExceeded(let limit): "a compressed byte unfolds to more than \(limit) bytes"
+        case .brokenSnappy: "the compressed bytes are not valid snappy"
         }
     }
 }

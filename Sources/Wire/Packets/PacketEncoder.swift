@@ -188,7 +188,7 @@ package enum Checksum {
 
 /// Another message, compressed (protocol §4, type 9).
 struct CompressedMessage: Hashable {
-    /// Always 0: LZW.
+    /// 0 is LZW; only Grafana's fork of memberlist has another.
     var algorithm: UInt8
     var buffer: [UInt8]
 }

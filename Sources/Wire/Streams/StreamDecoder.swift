@@ -223,6 +223,9 @@ package struct StreamDecoder {
     private func decompressed(
         _ message: CompressedMessage
     ) throws(DecompressionError) -> [UInt8] {
+        if limits.acceptsSnappy, message.algorithm == Snappy.algorithm {
+            return try Snappy.decode(message.buffer, limit: limits.frameBytes)
+        }
         let byRatio = WireLimits.streamDecompressionRatio * message.buffer.count
         do {
             return try message.decompressed(limit: min(limits.frameBytes, byRatio))

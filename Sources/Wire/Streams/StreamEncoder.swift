@@ -124,6 +124,8 @@ package struct StreamLimits: Hashable, Sendable {
     package var headerBytes = WireLimits.streamHeaderBytes
     /// Bytes of the text in one err frame.
     package var errorTextBytes = WireLimits.errorTextBytes
+    /// Whether a frame may be compressed with snappy, as by Grafana's fork of memberlist.
+    package var acceptsSnappy: Bool = false
 
     package init() {}
 }

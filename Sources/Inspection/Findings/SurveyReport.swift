@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+package import Reactor
+import Wire
+
+/// The findings of a survey, and what it leaves unknown; a pure function of the views.
+package struct SurveyReport: Equatable, Sendable {
+    /// The number of addresses that were to be asked.
+    package var asked: Int
+    package var answered: Int
+    /// The addresses without a view or with a state that cannot be read, and why.
+    package var silent: [DoctorBody.Silent]
+    /// The most severe first.
+    package var findings: [FindingBody]
+    /// Whether views differ in a way that no second look has confirmed or refuted yet.
+    package var needsSecondLook: Bool
+    /// Whether all that was to be checked has been checked; otherwise "all is well" is not known.
+    package var isComplete: Bool
+
+    /// Whether there is an error or a warning.
+    package var isWrong: Bool { findings.contains { $0.severity != "note" } }
+
+    /// - Parameters:
+    ///   - survey: the latest views.
+    ///   - earlier: the views some seconds before. A difference is a finding only if both surveys
+    ///     have it, between members that have answered again since.
+    ///   - given: addresses that were to be asked, beside those of living members.
+    package init(_ survey: ClusterSurvey, earlier: ClusterSurvey?, given: [SocketAddress] = []) {
+        let confirmation = SecondLook(survey, earlier: earlier)
+        let looks = survey.looks
+        let unasked = survey.livingAddresses.union(given).count { survey.look(at: $0) == nil }
+        asked = looks.count + unasked
+        answered = looks.count { $0.failure == nil }
+        silent = Self.silent(in: survey)
+        needsSecondLook = confirmation.open > 0
+        let gaps = Self.gaps(in: survey, unasked: unasked, unconfirmed: confirmation.open)
+        let all =
+            MemberFindings(survey, confirmation.confirmed).all + PacketFindings(survey).all
+            + StateFindings(survey, confirmation.confirmed).all + gaps
+        findings = ["error", "warning", "note"].flatMap { severity in
+            all.filter { $0.severity == severity }
+        }
+        isComplete = answered > 0 && silent.isEmpty && gaps.isEmpty
+    }
+
+    private static func silent(in survey: ClusterSurvey) -> [DoctorBody.Silent] {
+        var names: [SocketAddress: MemberName] = [:]
+        for variant in survey.tables.variants.values.joined() where variant.value.isLiving {
+            guard let address = variant.value.address else { continue }
+            names[address] = min(names[address] ?? variant.value.name, variant.value.name)
+        }
+        var unreadable: [Int: StatePart] = [:]
+        for variant in survey.stateParts.variants.values.joined() where variant.value.problem != nil
+        {
+            for witness in variant.witnesses.all {
+                if let known = unreadable[witness], known.key < variant.value.key { continue }
+                unreadable[witness] = variant.value
+            }
+        }
+        return survey.looks.compactMap { look in
+            let member = names[look.address].map { "\($0) (\(look.address))" } ?? "\(look.address)"
+            if let failure = look.failure {
+                return DoctorBody.Silent(member: member, reason: failure.sentence)
+            }
+            guard let part = survey.witnesses[look.address].flatMap({ unreadable[$0] }),
+                let problem = part.problem
+            else { return nil }
+            let what = part.key == StatePart.whole ? "its state" : "its state \"\(part.key)\""
+            return DoctorBody.Silent(member: member, reason: "\(what) cannot be read: \(problem)")
+        }
+    }
+
+    /// Notes about what was to be checked and was not.
+    private static func gaps(
+        in survey: ClusterSurvey,
+        unasked: Int,
+        unconfirmed: Int
+    ) -> [FindingBody] {
+        var gaps: [FindingBody] = []
+        func add(_ summary: String, _ advice: String) {
+            gaps.append(FindingBody(.notChecked, "note", summary, advice: advice))
+        }
+        let limits = "Allow more time, or more addresses."
+        if unasked > 0 {
+            add("\(counted(unasked, "address was", "addresses were")) not asked.", limits)
+        }
+        if unconfirmed > 0 {
+            add("Views differ, and no second look has shown whether that lasts.", "Look again.")
+        }
+        let pings = survey.looks.map(\.ping)
+        let unsent = pings.count { $0 == .notSent }
+        if unsent > 0 {
+            add(
+                "\(counted(unsent, "member was", "members were")) not pinged over UDP.",
+                "Allow more time, and check that this machine may send UDP."
+            )
+        }
+        if pings.contains(.unanswered), !pings.contains(.answered) {
+            add(
+                "No member answers this machine over UDP, so it is not known whether they answer "
+                    + "each other.",
+                "Look from a machine in the cluster's network, or open UDP on the gossip port."
+            )
+        }
+        if let links = survey.links, links.tested < links.all {
+            add(
+                "\(links.all - links.tested) of \(links.all) pairs of members were not tested.",
+                "Allow about a second for each member, and check UDP from this machine."
+            )
+        }
+        return gaps
+    }
+}
+
+/// The kinds of findings that views show; `docs/inspect.md` has a row for each.
+package enum SurveyCode: String, CaseIterable, Sendable {
+    case split
+    case viewsDiffer = "views-differ"
+    case nameClaimed = "name-claimed"
+    case wrongAddress = "wrong-address"
+    case unreachable
+    case memberSuspect = "member-suspect"
+    case memberFailed = "member-failed"
+    case udpBlocked = "udp-blocked"
+    case linkBroken = "link-broken"
+    case silencesDiffer = "silences-differ"
+    case ringsDiffer = "rings-differ"
+    case instanceLost = "instance-lost"
+    case heartbeatOld = "heartbeat-old"
+    case foreignInstances = "foreign-instances"
+    case notChecked = "not-checked"
+}
+
+extension FindingBody {
+    init(
+        _ code: SurveyCode,
+        _ severity: String,
+        of member: MemberName? = nil,
+        _ summary: String,
+        advice: String,
+        evidence: [String] = []
+    ) {
+        self.init(
+            code: code.rawValue,
+            severity: severity,
+            member: member?.text,
+            summary: summary,
+            advice: advice,
+            evidence: evidence
+        )
+    }
+}
+
+/// Makes findings of the first twenty causes, and counts the rest in the last of them.
+func firstFindings<Cause>(of causes: [Cause], _ finding: (Cause) -> FindingBody) -> [FindingBody] {
+    var findings = causes.prefix(20).map(finding)
+    if causes.count > findings.count {
+        findings[findings.count - 1].evidence
+            .append("\(causes.count - findings.count) more findings of this kind are not shown.")
+    }
+    return findings
+}
+
+/// A number with its noun: `1 silence`, `2 silences`.
+func counted(_ count: Int, _ one: String, _ many: String) -> String {
+    "\(count) \(count == 1 ? one : many)"
+}
+
+/// The first names of a list, as part of a sentence: `a, b, c, d, e and 7 more`.
+func listed(_ names: [String]) -> String {
+    let names = names.sorted()
+    guard let last = names.last, names.count > 1 else { return names.first ?? "" }
+    guard names.count > 6 else { return names.dropLast().joined(separator: ", ") + " and " + last }
+    return names.prefix(5).joined(separator: ", ") + " and \(names.count - 5) more"
+}
+
+extension ClusterSurvey {
+    /// The members that have answered, or their addresses, as part of a sentence.
+    func names(of witnesses: WitnessSet) -> String {
+        let looks = witnesses.all.compactMap { slots[$0] }
+        return listed(Array(Set(looks.map { $0.name?.text ?? "\($0.address)" })))
+    }
+
+    /// Puts together the subjects that the same witnesses lack, because those have one cause.
+    func grouped(
+        _ disagreements: [(subject: String, sides: Disagreement)]
+    ) -> [(subjects: [String], sides: Disagreement)] {
+        Dictionary(grouping: disagreements, by: \.sides.others).map { others, group in
+            let holders = group.reduce(WitnessSet()) { $0.union($1.sides.holders) }
+            return (group.map(\.subject).sorted(), Disagreement(holders: holders, others: others))
+        }.sorted { $0.subjects.lexicographicallyPrecedes($1.subjects) }
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Reactor
+import TextForms
+package import Wire
+
+/// A gossip address as a user gives it: `host` or `host:port`.
+package struct GivenAddress: Hashable, Sendable {
+    /// A name, or an IP address without brackets.
+    package let host: String
+    package let port: UInt16
+
+    /// `nil` if the text has no host, or a port that is not a number from 1 to 65535.
+    package init?(_ text: String, defaultPort: UInt16) {
+        let parts = HostPort(typed: text[...])
+        let isBracketed = parts.host.hasPrefix("[") && parts.host.hasSuffix("]")
+        host = isBracketed ? String(parts.host.dropFirst().dropLast()) : parts.host
+        guard let port = parts.port.map(HostPort.portNumber) ?? defaultPort, port != 0,
+            SocketAddress(literal: host, port: port) != nil || HostName.isValid(host)
+        else { return nil }
+        self.port = port
+    }
+
+    /// Every address of the host; blocks the thread while a name is looked up.
+    package func resolved() throws(HostLookup.Failure) -> [SocketAddress] {
+        if let literal = SocketAddress(literal: host, port: port) { return [literal.unmapped] }
+        return try HostLookup.addresses(of: host, port: port).map(\.unmapped)
+    }
+}
+
+/// A network in CIDR notation, within which addresses may be asked.
+package struct AllowedNetwork: Hashable, Sendable {
+    /// The leading bits, with IPv4 in its mapped form.
+    private let prefix: UInt128
+    /// The number of bits behind them.
+    private let freeBits: Int
+    private let isIPv4: Bool
+
+    /// Parses `10.0.0.0/8` or `fd00::/8`; `nil` for any other text.
+    package init?(cidr text: String) {
+        let parts = text.parts(separatedBy: "/")
+        guard parts.count == 2, let address = SocketAddress(literal: parts[0], port: 0),
+            address == address.unmapped, let bits = HostPort.portNumber(parts[1])
+        else { return nil }
+        isIPv4 = address.isIPv4
+        freeBits = (isIPv4 ? 32 : 128) - Int(bits)
+        guard freeBits >= 0 else { return nil }
+        prefix = address.bits >> freeBits
+    }
+
+    package func contains(_ address: SocketAddress) -> Bool {
+        address.isIPv4 == isIPv4 && address.bits >> freeBits == prefix
+    }
+}
+
+extension SocketAddress {
+    /// The address at which a member is asked; `nil` if the address or the port is missing.
+    package init?(advertised endpoint: Endpoint) {
+        guard endpoint.isUsable else { return nil }
+        let plain = endpoint.address.unmapped
+        if let number = plain.ipv4 {
+            self = .ipv4(address: number, port: endpoint.port)
+        } else if let (high, low) = plain.ipv6Halves {
+            self = .ipv6(high: high, low: low, port: endpoint.port, scope: 0)
+        } else {
+            return nil
+        }
+    }
+
+    /// The address as messages have it, IPv4 in four bytes.
+    package var advertised: Endpoint {
+        let bytes = withUnsafeBytes(of: bits.bigEndian) { AddressBytes($0) }
+        return Endpoint(address: bytes?.unmapped ?? .none, port: port)
+    }
+
+    var isIPv4: Bool { if case .ipv4 = unmapped { true } else { false } }
+
+    /// The sixteen bytes of the address, with IPv4 in its mapped form.
+    var bits: UInt128 {
+        guard case .ipv6(let high, let low, _, _) = mapped else { return 0 }
+        return UInt128(high) << 64 | UInt128(low)
+    }
+
+    /// Whether a table that came from `source` may lead to this address.
+    ///
+    /// A stranger's table must not make this machine dial itself, a group of hosts, or a service
+    /// that only its own link reaches, such as a cloud's metadata.
+    package func mayBeDialled(listedBy source: SocketAddress) -> Bool {
+        let isGroup = isIPv4 ? bits >> 29 & 7 == 7 : bits >> 120 == 0xFF
+        guard !isGroup, !unmapped.isWildcard else { return false }
+        return (!isLoopback || source.isLoopback) && (!isLinkLocal || source.isLinkLocal)
+    }
+}
