@@ -15,11 +15,14 @@ package struct SurveyReport: Equatable, Sendable {
     package var findings: [FindingBody]
     /// Whether views differ in a way that no second look has confirmed or refuted yet.
     package var needsSecondLook: Bool
-    /// Whether all that was to be checked has been checked; otherwise "all is well" is not known.
-    package var isComplete: Bool
+    /// What was to be checked and was not, a sentence each; `silent` has the details.
+    package var unchecked: [String]
 
+    package var verdict: Verdict { Verdict(findings, unchecked: unchecked) }
+    /// Whether all that was to be checked has been checked.
+    package var isComplete: Bool { unchecked.isEmpty }
     /// Whether there is an error or a warning.
-    package var isWrong: Bool { findings.contains { $0.severity != "note" } }
+    package var isWrong: Bool { verdict == .wrong }
 
     /// - Parameters:
     ///   - survey: the latest views.
@@ -34,14 +37,19 @@ package struct SurveyReport: Equatable, Sendable {
         answered = looks.count { $0.failure == nil }
         silent = Self.silent(in: survey)
         needsSecondLook = confirmation.open > 0
-        let gaps = Self.gaps(in: survey, unasked: unasked, unconfirmed: confirmation.open)
+        unchecked = Self.gaps(in: survey, unasked: unasked, unconfirmed: confirmation.open)
+        if answered == 0 {
+            unchecked.insert("No member has answered.", at: 0)
+        } else if !silent.isEmpty {
+            let views = counted(silent.count, "view is", "views are")
+            unchecked.insert("\(views) missing or incomplete.", at: 0)
+        }
         let all =
             MemberFindings(survey, confirmation.confirmed).all + PacketFindings(survey).all
-            + StateFindings(survey, confirmation.confirmed).all + gaps
+            + StateFindings(survey, confirmation.confirmed).all
         findings = ["error", "warning", "note"].flatMap { severity in
             all.filter { $0.severity == severity }
         }
-        isComplete = answered > 0 && silent.isEmpty && gaps.isEmpty
     }
 
     private static func silent(in survey: ClusterSurvey) -> [DoctorBody.Silent] {
@@ -71,42 +79,32 @@ package struct SurveyReport: Equatable, Sendable {
         }
     }
 
-    /// Notes about what was to be checked and was not.
-    private static func gaps(
-        in survey: ClusterSurvey,
-        unasked: Int,
-        unconfirmed: Int
-    ) -> [FindingBody] {
-        var gaps: [FindingBody] = []
-        func add(_ summary: String, _ advice: String) {
-            gaps.append(FindingBody(.notChecked, "note", summary, advice: advice))
-        }
-        let limits = "Allow more time, or more addresses."
+    private static func gaps(in survey: ClusterSurvey, unasked: Int, unconfirmed: Int) -> [String] {
+        var gaps: [String] = []
         if unasked > 0 {
-            add("\(counted(unasked, "address was", "addresses were")) not asked.", limits)
+            gaps.append("\(counted(unasked, "address was", "addresses were")) not asked.")
         }
         if unconfirmed > 0 {
-            add("Views differ, and no second look has shown whether that lasts.", "Look again.")
+            gaps.append("Views differ, and no second look has shown whether that lasts.")
         }
         let pings = survey.looks.map(\.ping)
         let unsent = pings.count { $0 == .notSent }
         if unsent > 0 {
-            add(
-                "\(counted(unsent, "member was", "members were")) not pinged over UDP.",
-                "Allow more time, and check that this machine may send UDP."
+            gaps.append(
+                "\(counted(unsent, "member was", "members were")) not pinged: the time was over, "
+                    + "or this machine may not send UDP."
             )
         }
         if pings.contains(.unanswered), !pings.contains(.answered) {
-            add(
+            gaps.append(
                 "No member answers this machine over UDP, so it is not known whether they answer "
-                    + "each other.",
-                "Look from a machine in the cluster's network, or open UDP on the gossip port."
+                    + "each other."
             )
         }
         if let links = survey.links, links.tested < links.all {
-            add(
-                "\(links.all - links.tested) of \(links.all) pairs of members were not tested.",
-                "Allow about a second for each member, and check UDP from this machine."
+            gaps.append(
+                "\(links.all - links.tested) of \(links.all) pairs of members were not tested; "
+                    + "that takes UDP from this machine, and a second for each member."
             )
         }
         return gaps
@@ -129,7 +127,6 @@ package enum SurveyCode: String, CaseIterable, Sendable {
     case instanceLost = "instance-lost"
     case heartbeatOld = "heartbeat-old"
     case foreignInstances = "foreign-instances"
-    case notChecked = "not-checked"
 }
 
 extension FindingBody {

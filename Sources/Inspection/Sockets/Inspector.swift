@@ -18,7 +18,9 @@ package final class Inspector: Sendable {
     /// The earliest time for the next round of packets.
     private let nextRound: Mutex<Instant> = Mutex(.origin)
 
-    /// What is known of the transport. `open` can go to the others, and `failed` to `found`.
+    /// What is known of the transport.
+    ///
+    /// `open` can go to the others, and so can `failed`.
     private enum Guess {
         case open
         /// Every transport was refused at this address, which alone is tried again.
