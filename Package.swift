@@ -120,7 +120,7 @@ let programs: [Target] = [
         name: "pingctl",
         dependencies: [
             "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
-            "TextForms",
+            "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity",
             argumentParser,
         ]
     ),
@@ -163,6 +163,7 @@ let testing: [Target] = [
     tests("TLS", "TLS"),
     tests("HTTPServer", "HTTPServer", "HTTPVectors"),
     tests("HTTPClient", "HTTPClient", "HTTPServer"),
+    tests("Inspection", "Inspection", "CapturedVectors"),
     tests("Memberlist", "TestNodes", "CapturedVectors"),
     tests("Gateway", "Gateway", "TestNodes"),
     tests("pingd", "pingd"),
@@ -176,12 +177,13 @@ let testing: [Target] = [
         "HTTPServer",
         "GatewayAPI",
         "MulticastDNS",
+        "Inspection",
         data: ["Cases"]
     ),
     tests("Released", "TestNodes", "pingd", "pingctl"),
     tests("Tidy"),
     tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),
-    tests("Interop", "TestNodes", "HTTPVectors", data: ["Pages"]),
+    tests("Interop", "TestNodes", "HTTPVectors", "Inspection", data: ["Pages"]),
 ]
 
 for target in core + edges + programs + testing {

@@ -18,6 +18,13 @@ package struct CertificateFile: Equatable, Sendable {
         self.isOpenToAll = isOpenToAll
     }
 
+    /// Removes the indentation of PEM, which a copy out of YAML has and OpenSSL refuses.
+    package static func unindented(_ bytes: [UInt8]) -> [UInt8] {
+        guard bytes.firstRange(of: "-----BEGIN ".utf8) != nil else { return bytes }
+        let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
+        return Array(lines.map { $0.drop { $0 == 0x20 || $0 == 0x09 } }.joined(separator: [0x0A]))
+    }
+
     /// The form of a file that is not PEM.
     enum BinaryForm {
         /// A certificate or a key alone.

@@ -58,6 +58,12 @@ enum PingctlError: Error, Equatable {
     case certificateExists(path: String)
     /// OpenSSL cannot make a certificate, for this reason.
     case certificateFailed(String)
+    /// Keys or files for TLS that cannot be used; the sentence says why.
+    case unusableCredentials(String)
+    /// A file that holds neither a key nor a JSON array of keys.
+    case invalidKeyring(path: String)
+    /// This machine has no thread or descriptor left.
+    case exhausted(errno: Int32)
     case transfer(TransferError, GatewayURL)
     /// An answer that pingd does not give.
     case foreignAnswer(status: Int, GatewayURL)
@@ -71,12 +77,12 @@ extension PingctlError {
         switch self {
         case .unwritableFile(_, let errno) where [ENOSPC, EDQUOT, EFBIG, EIO].contains(errno):
             .outputLost
-        case .membersUnknown: .tryAgain
+        case .membersUnknown, .exhausted: .tryAgain
         case .invalidURL, .unreadableFile, .fileTooLarge, .invalidToken, .unconfirmed, .invalidKey,
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
             .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
-            .notUTF8, .invalidTemplate:
+            .notUTF8, .invalidTemplate, .unusableCredentials, .invalidKeyring:
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
@@ -200,6 +206,10 @@ extension PingctlError {
         case .certificateExists(let path): "\(path) already exists; to replace it, pass --renew"
         case .certificateFailed(let reason):
             "cannot make a certificate: \(reason); check ca.key, or use another --folder"
+        case .unusableCredentials(let sentence): sentence
+        case .invalidKeyring(let path):
+            "\(path) is not a keyring; write one key in base64, or a JSON array of such keys"
+        case .exhausted(let errno): "cannot begin: \(SystemText.of(errno)); try again"
         case .transfer(let error, let server):
             Self.sentence(of: error, server)
         case .foreignAnswer(401, let server):

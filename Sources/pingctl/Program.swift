@@ -83,6 +83,7 @@ struct PingctlCommand: ParsableCommand {
               pingctl history --since 1h
               pingctl events --types member-join,member-dead
               pingctl send --to node2 --key ping --value 0
+              pingctl inspect 10.0.0.5:7946
               pingctl --version
               PINGCTL_URL=unix:/run/pingd.sock pingctl self -o json
 
@@ -97,6 +98,7 @@ struct PingctlCommand: ParsableCommand {
                     DoctorCommand.self, EventsCommand.self, WaitCommand.self, JoinCommand.self,
                     LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
                     RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
+                    InspectCommand.self,
                 ]
             ),
             CommandGroup(

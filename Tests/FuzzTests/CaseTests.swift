@@ -29,6 +29,9 @@ import Testing
         Target(name: "dns", check: DNSProperties.check),
         Target(name: "filter", check: FilterProperties.check),
         Target(name: "glob", check: GlobProperties.check),
+        Target(name: "snappy", check: SnappyProperties.check),
+        Target(name: "answer", check: AnswerProperties.check),
+        Target(name: "state", check: StateProperties.check),
     ]
 
     private static let folder = Repository.file("Tests/FuzzTests/Cases")

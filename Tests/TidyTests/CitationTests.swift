@@ -13,12 +13,14 @@ import Testing
     private static let memberlist = "docs/memberlist-protocol.md"
     private static let lanes = "docs/lane-protocol.md"
     private static let serf = "docs/serf-protocol.md"
+    private static let transports = "docs/other-transports.md"
 
     @Test func `every section of a protocol that is cited exists`() throws {
         let sections = [
             Self.memberlist: try Self.sections(of: Self.memberlist),
             Self.lanes: try Self.sections(of: Self.lanes),
             Self.serf: try Self.sections(of: Self.serf),
+            Self.transports: try Self.sections(of: Self.transports),
         ]
         var seen = 0
         for file in SourceTree.sources + SourceTree.tests + SourceTree.scripts {
@@ -53,13 +55,14 @@ import Testing
     /// The sections that a line cites, such as `protocol §5.2` and `docs/lane-protocol.md §2`.
     private static func citations(in line: Substring) -> [Citation] {
         let pattern =
-            #/(\w+-protocol\.md|protocol|spec)(?:\.md)? (§[0-9.]+(?:(?:,| and| to) §[0-9.]+)*)/#
+            #/((?:\w+-)?protocol|spec|transports)(?:\.md)? (§[0-9.]+(?:(?:,| and| to) §[0-9.]+)*)/#
         var citations: [Citation] = []
         for match in line.matches(of: pattern) {
             let page =
                 switch match.1 {
-                case "lane-protocol.md": lanes
-                case "serf-protocol.md": serf
+                case "lane-protocol": lanes
+                case "serf-protocol": serf
+                case "transports": transports
                 default: memberlist
                 }
             for number in match.2.matches(of: #/([0-9]+(?:\.[0-9]+)?)/#) {

@@ -60,7 +60,8 @@ import Testing
         ],
         "pingctl": [
             "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",
-            "CWatchdog", "FoundationEssentials", "Glibc", "TextForms",
+            "CWatchdog", "FoundationEssentials", "Glibc", "TextForms", "Inspection", "Reactor",
+            "Wire", "WireSecurity", "Dispatch",
         ],
         "pingsim": ["Simulation", "ArgumentParser", "Glibc", "TextForms"],
         "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],

@@ -114,7 +114,8 @@ import Testing
         .certificateFailed("x"), .foreignAnswer(status: 200, server),
         .foreignAnswer(status: 401, server), .foreignAnswer(status: 407, server),
         .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
-        .membersUnknown(node: "x"),
+        .membersUnknown(node: "x"), .unusableCredentials("x; y"), .invalidKeyring(path: "x"),
+        .exhausted(errno: 24),
     ]
     private static let losses: [TransferError] = [
         .unknownHost, .connectionFailed(errno: 111), .connectionTimedOut, .proxyFailed("p"),

@@ -299,11 +299,33 @@ def globs():
     yield b"a" * 80 + (b"\n" + b"*a" * 40 + b"b") * 3
 
 
+def looks(key):
+    """A field of what real clusters have answered."""
+    for file in sorted((VECTORS / "clusters").glob("*.json")):
+        yield from hexes(f"clusters/{file.stem}", key)
+
+
+def snappy():
+    yield b"\x0b\x04ab\x01\x02\x06\x01\x00\x0b\x06\x00\x00\x00"
+    # What follows the header of a compress message.
+    yield from (answer[15:] for answer in hexes("clusters/dskit-snappy", "answer"))
+
+
+def answers():
+    yield from looks("answer")
+    yield from looks("unwrapped")
+
+
+def states():
+    yield from looks("user_state")
+
+
 TARGETS = {
     "packet": packet, "stream": stream, "msgpack": msgpack, "lzw": lzw, "decrypt": decrypt,
     "http": http, "response": response, "request": request,
     "chunked": chunked, "target": target, "json": json_texts,
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
+    "snappy": snappy, "answer": answers, "state": states,
 }
 
 

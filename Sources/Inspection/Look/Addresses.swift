@@ -24,7 +24,10 @@ package struct GivenAddress: Hashable, Sendable {
     /// Every address of the host; blocks the thread while a name is looked up.
     package func resolved() throws(HostLookup.Failure) -> [SocketAddress] {
         if let literal = SocketAddress(literal: host, port: port) { return [literal.unmapped] }
-        return try HostLookup.addresses(of: host, port: port).map(\.unmapped)
+        let found = try HostLookup.addresses(of: host, port: port).map(\.unmapped)
+        // The two addresses of `localhost` are one machine, and most members listen only at one.
+        let isLocal = found.allSatisfy(\.isLoopback) && found.contains(where: \.isIPv4)
+        return isLocal ? found.filter(\.isIPv4) : found
     }
 }
 

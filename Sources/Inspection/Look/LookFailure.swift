@@ -35,6 +35,14 @@ package enum LookFailure: Error, Hashable, Sendable {
     /// The survey holds too much of other members' answers to take this one.
     case surveyFull
 
+    /// Whether the address was dialled; otherwise the failure says nothing about the member.
+    package var wasAsked: Bool {
+        switch self {
+        case .notAllowed, .notDialled, .transportUnknown, .local: false
+        default: true
+        }
+    }
+
     /// Whether the member's machine took no connection.
     package var isUnreachable: Bool { if case .unreachable = self { true } else { false } }
 

@@ -24,7 +24,7 @@ package struct MemberView: Equatable, Sendable {
         }
         guard isBounded else { throw .malformed("a member's name or metadata is too long") }
         members = answer.nodes.compactMap(ListedMember.init)
-        state = ProgramState(answer.userState, members: members, transport: transport)
+        state = ProgramState(answer, isDskit: transport == .dskit)
     }
 
     /// The program, as far as the transport, the state and the tags show it.
@@ -86,9 +86,6 @@ package struct ListedMember: Equatable, Sendable {
         let zone = String(decoding: metadata[3...], as: UTF8.self)
         return ["role": metadata[1] == 1 ? "member" : "bridge", "zone": zone]
     }
-
-    /// Whether the member announces Serf's versions of the application's protocol.
-    var speaksSerf: Bool { versions.delegateMin == 2 && versions.delegateMax >= 4 }
 }
 
 extension ListedMember {

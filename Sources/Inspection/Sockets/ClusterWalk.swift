@@ -55,6 +55,9 @@ private struct ClusterWalk {
     private static let namesTried: Int = 3
     /// Longer than the probe timeout of memberlist's WAN profile, after which a relay nacks.
     private static let nackWait: Duration = .seconds(4)
+    /// Fewer members are asked at once if their states together would be larger: each is in memory
+    /// several times while it is decoded.
+    private static let stateBytesAtOnce: Int = 8 << 20
 
     private let inspector: Inspector
     private let limits: WalkSettings
@@ -63,6 +66,8 @@ private struct ClusterWalk {
     private var survey: ClusterSurvey
     /// Every address that was queued or passed over.
     private var seen: Set<SocketAddress> = []
+    /// The bytes of the largest state so far.
+    private var largestState: Int = 1
 
     init(
         _ inspector: Inspector,
@@ -74,6 +79,12 @@ private struct ClusterWalk {
         self.progress = progress
         deadline = MonotonicClock.now + limits.timeLimit
         survey = ClusterSurvey(heartbeatTimeout: limits.heartbeatTimeout)
+    }
+
+    /// The number of looks at the same time; one while the transport is guessed.
+    private var width: Int {
+        guard inspector.transport != nil else { return 1 }
+        return max(1, min(limits.parallelLooks, max(2, Self.stateBytesAtOnce / largestState)))
     }
 
     private var hasTime: Bool { MonotonicClock.now < deadline && !Task.isCancelled }
@@ -106,7 +117,6 @@ private struct ClusterWalk {
         await withTaskGroup(of: (SocketAddress, Result<MemberView, LookFailure>).self) { group in
             var (begun, done) = (0, 0)
             while true {
-                let width = inspector.transport == nil ? 1 : max(1, limits.parallelLooks)
                 while begun < queue.count, begun - done < width, hasTime {
                     let (inspector, address) = (inspector, queue[begun])
                     group.addTask { (address, await inspector.look(at: address)) }
@@ -115,8 +125,9 @@ private struct ClusterWalk {
                 guard let (address, result) = await group.next() else { return }
                 done += 1
                 survey.record(result, from: address)
-                if limits.followsTables, case .success(let view) = result {
-                    queue += newAddresses(in: view, from: address)
+                if case .success(let view) = result {
+                    largestState = max(largestState, view.state.bytes)
+                    if limits.followsTables { queue += newAddresses(in: view, from: address) }
                 }
                 progress(WalkProgress(step: step, done: done, total: queue.count))
             }

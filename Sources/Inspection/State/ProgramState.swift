@@ -27,19 +27,20 @@ package struct ProgramState: Equatable, Sendable {
 
     package init() {}
 
-    /// Decodes the state that came with `members`; what cannot be read becomes a part with a size.
-    package init(_ state: [UInt8], members: [ListedMember], transport: GossipTransport) {
+    /// Decodes the state of an answer; what cannot be read becomes a part with a size.
+    package init(_ answer: PushPull, isDskit: Bool) {
+        let state = answer.userState
         bytes = state.count
         guard !state.isEmpty else { return }
         do throws(StateError) {
-            if transport == .dskit {
+            if isDskit {
                 format = .dskit
                 try state.span.bytes.withUnsafeBytes { (bytes) throws(StateError) in
                     try readPairs(bytes)
                 }
-            } else if state[0] == 2, members.contains(where: \.speaksSerf) {
+            } else if state[0] == 2, answer.nodes.contains(where: Self.speaksSerf) {
                 format = .serf
-                try readSerf(state, members: members)
+                try readSerf(state, members: answer.nodes)
             } else if state.withUnsafeBytes(Self.isAlertmanagers) {
                 format = .alertmanager
                 try state.span.bytes.withUnsafeBytes { (bytes) throws(StateError) in
@@ -54,19 +55,25 @@ package struct ProgramState: Equatable, Sendable {
         }
     }
 
-    private mutating func readSerf(_ state: [UInt8], members: [ListedMember]) throws(StateError) {
+    /// Whether a member announces Serf's versions of the application's protocol.
+    private static func speaksSerf(_ member: PushNodeState) -> Bool {
+        member.versions.delegateMin == 2 && member.versions.delegateMax >= 4
+    }
+
+    private mutating func readSerf(_ state: [UInt8], members: [PushNodeState]) throws(StateError) {
         guard state.count <= StateLimits.serfBytes else { throw .tooMany("bytes") }
         guard let serf = try? ExchangedState(userState: state) else { throw .malformed }
         let names = Array(serf.statusTimes.keys) + serf.leftMembers
         guard names.allSatisfy({ $0.text.utf8.count <= StateLimits.textBytes }) else {
             throw .tooMany("bytes in a name")
         }
-        guard names.count <= 2 * LookSettings.tableMembers else { throw .tooMany("members") }
-        let living = Set(members.lazy.filter(\.isLiving).map(\.name))
-        let gone = Set(serf.leftMembers).union(
-            members.lazy.filter { $0.state == .left }.map(\.name)
-        )
-        .subtracting(living)
+        guard names.count <= StateLimits.records else { throw .tooMany("members") }
+        func listed(as states: MemberState...) -> Set<MemberName> {
+            let numbers = states.map { Int($0.rawValue) }
+            return Set(members.lazy.filter { numbers.contains($0.state) }.map(\.name))
+        }
+        let living = listed(as: .alive, .suspect)
+        let gone = listed(as: .left).union(serf.leftMembers).subtracting(living)
         left = gone.sorted()
         failed = serf.statusTimes.keys.filter { !living.contains($0) && !gone.contains($0) }
             .sorted()

@@ -99,13 +99,14 @@ struct StateLimits {
     static let textBytes: Int = 1_024
     /// Keys in one state.
     static let parts: Int = 256
+    /// Instances, partitions, silences and their matchers, or Serf's members.
+    static let records: Int = 200_000
     /// Bytes of Serf's state, whose decoder needs up to 24 bytes of memory for each.
     static let serfBytes: Int = 4 << 20
 
     /// Decompressed bytes of all values.
     private var bytes: Int = 20 << 20
-    /// Instances, partitions, silences and their matchers.
-    private var records: Int = 200_000
+    private var records: Int = StateLimits.records
     private var tokens: Int = 4 << 20
 
     mutating func unfold(_ value: UnsafeRawBufferPointer) throws(StateError) -> [UInt8] {

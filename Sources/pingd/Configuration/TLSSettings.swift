@@ -36,13 +36,6 @@ extension CertificateFile {
     /// Room for all authorities that a system trusts.
     private static let limitBytes = 1 << 20
 
-    /// Removes the indentation of PEM, which a copy out of YAML has and OpenSSL refuses.
-    static func unindented(_ bytes: [UInt8]) -> [UInt8] {
-        guard bytes.firstRange(of: "-----BEGIN ".utf8) != nil else { return bytes }
-        let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
-        return Array(lines.map { $0.drop { $0 == 0x20 || $0 == 0x09 } }.joined(separator: [0x0A]))
-    }
-
     fileprivate static func read(path: String) throws(SettingError) -> CertificateFile {
         do {
             let file = try InputFile.readWithAccess(path, limitBytes: limitBytes)

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import FoundationEssentials
+import Inspection
+import TLS
+import Terminal
+import TextForms
+import Wire
+import WireSecurity
+
+/// What a stranger needs to be answered by a cluster: transport, keys, label and certificates.
+struct ClusterAccessOptions: ParsableArguments {
+    private static let keyringBytes: Int = 65_536
+    /// Room for all authorities that a system trusts.
+    private static let certificateBytes: Int = 1 << 20
+
+    @Option(
+        help: ArgumentHelp(
+            "The program, which sets the transport and the default port. Without it, the "
+                + "transport is guessed at one member, which may log an error.",
+            valueName: "program"
+        )
+    )
+    var kind: ClusterKind?
+
+    @Option(
+        help: ArgumentHelp(
+            "The key of encrypted gossip. Other users of the machine can see flags, so prefer "
+                + "--keyring.",
+            valueName: "base64"
+        )
+    )
+    var key: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "A file with a key in base64, or with a JSON array of keys as Serf, Consul and pingd "
+                + "keep it.",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var keyring: String?
+
+    @Option(help: ArgumentHelp("The label of the cluster.", valueName: "text"))
+    var label: String?
+
+    @Flag(help: "Use TLS, as dskit and Alertmanager can. The next four options imply it.")
+    var tls: Bool = false
+
+    @Option(
+        help: ArgumentHelp(
+            "The CA of the members' certificates, in PEM. (default: the system's)",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var cacert: String?
+
+    @Option(
+        help: ArgumentHelp("The certificate to show to members, in PEM.", valueName: "file"),
+        completion: .file()
+    )
+    var clientCert: String?
+
+    @Option(
+        help: ArgumentHelp("Its key, unless that is in the same file.", valueName: "file"),
+        completion: .file()
+    )
+    var clientKey: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The name in the members' certificates. (default: each member's IP address)",
+            valueName: "name"
+        )
+    )
+    var tlsServerName: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Ask only addresses in these networks, such as 10.0.0.0/8; repeatable.",
+            valueName: "cidr"
+        )
+    )
+    var cidrsAllowed: [String] = []
+
+    private var usesTLS: Bool { tls || cacert != nil || clientCert != nil || tlsServerName != nil }
+    private var networks: [String] { cidrsAllowed.flatMap { $0.parts(separatedBy: ",") } }
+
+    func validate() throws {
+        try ConnectionOptions.checkKey(clientKey, for: clientCert)
+        if let key, Self.decoded(key) == nil {
+            throw ValidationError("--key must be 16, 24 or 32 bytes in base64")
+        }
+        guard (label ?? "").utf8.count <= WireLimits.labelBytes else {
+            throw ValidationError("--label must have at most \(WireLimits.labelBytes) bytes")
+        }
+        if let kind, kind.transport(withTLS: usesTLS) == nil {
+            throw ValidationError(
+                "\(kind.rawValue) does not gossip over TLS; leave out its options"
+            )
+        }
+        if let tlsServerName, GivenAddress(tlsServerName, defaultPort: 1)?.host != tlsServerName {
+            throw ValidationError("--tls-server-name must be a host name or an IP address")
+        }
+        for text in networks where AllowedNetwork(cidr: text) == nil {
+            throw ValidationError("\"\(text)\" is not a network; write it like 10.0.0.0/8")
+        }
+    }
+
+    /// Reads the files that the options name.
+    func settings() throws(PingctlError) -> LookSettings {
+        var settings = LookSettings()
+        settings.transport = kind?.transport(withTLS: usesTLS)
+        settings.label = Array((label ?? "").utf8)
+        settings.serverName = tlsServerName
+        settings.allowedNetworks = networks.compactMap(AllowedNetwork.init)
+        if usesTLS { settings.trust = try trust() }
+        var keys = key.flatMap(Self.decoded).map { [$0] } ?? []
+        if let keyring { keys += try Self.keys(in: keyring) }
+        do {
+            settings.keyring = try Keyring(keys)
+        } catch {
+            throw .unusableCredentials("the keys cannot be used: \(error); check them")
+        }
+        return settings
+    }
+
+    private static func decoded(_ key: String) -> [UInt8]? {
+        Data(base64Encoded: key[...].trimmed).flatMap {
+            Keyring.keySizes.contains($0.count) ? Array($0) : nil
+        }
+    }
+
+    private static func keys(in path: String) throws(PingctlError) -> [[UInt8]] {
+        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: keyringBytes))
+        let texts =
+            (try? JSONDecoder().decode([String].self, from: Data(bytes)))
+            ?? [String(decoding: bytes, as: UTF8.self)]
+        let keys = texts.compactMap(decoded)
+        guard !keys.isEmpty, keys.count == texts.count else { throw .invalidKeyring(path: path) }
+        return keys
+    }
+
+    private func trust() throws(PingctlError) -> ServerTrust {
+        let authorities = try cacert.map(Self.file)
+        let (certificate, key) = (try clientCert.map(Self.file), try clientKey.map(Self.file))
+        do {
+            guard let certificate else { return try ServerTrust(authorities) }
+            return try ServerTrust(authorities, showing: certificate, key: key)
+        } catch {
+            guard case .noAuthority(let path) = error else {
+                throw .unusableCredentials(error.description)
+            }
+            throw .unusableCredentials(CertificateError.noCertificate(path).description)
+        }
+    }
+
+    private static func file(_ path: String) throws(PingctlError) -> CertificateFile {
+        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: certificateBytes))
+        return CertificateFile(path: path, text: CertificateFile.unindented(bytes))
+    }
+}
+
+extension ClusterKind: ExpressibleByArgument {}
+
+/// What `pingctl inspect` checks, and how far it goes.
+struct WalkOptions: ParsableArguments {
+    private static let usual: WalkSettings = WalkSettings()
+
+    @Flag(
+        help: ArgumentHelp(
+            "Also have each pair of members ping each other over UDP. That takes a second for "
+                + "each member."
+        )
+    )
+    var links: Bool = false
+
+    @Flag(help: "Do not ping the members over UDP.")
+    var noPing: Bool = false
+
+    @Flag(help: "Ask only the given addresses, as through a forwarded port.")
+    var onlyGiven: Bool = false
+
+    @Option(
+        help: ArgumentHelp("How long one member may take. (default: 5s)", valueName: "duration"),
+        transform: DurationText.positive
+    )
+    var timeout: Duration = LookSettings().timeout
+
+    @Option(
+        help: ArgumentHelp(
+            "After this time, no further member is asked. (default: 2m)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var maxTime: Duration = WalkOptions.usual.timeLimit
+
+    @Option(help: ArgumentHelp("The most addresses to ask.", valueName: "count"))
+    var maxAddresses: Int = WalkOptions.usual.addressLimit
+
+    @Option(help: ArgumentHelp("How many members are asked at once.", valueName: "count"))
+    var concurrency: Int = WalkOptions.usual.parallelLooks
+
+    @Option(
+        help: ArgumentHelp(
+            "If views differ, the pause before the second look. (default: 3s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var confirmAfter: Duration = WalkOptions.usual.secondLookAfter
+
+    @Option(
+        help: ArgumentHelp(
+            "The age from which a heartbeat in a ring is too old; 0s means never. (default: 1m)",
+            valueName: "duration"
+        ),
+        transform: DurationText.zeroOrMore
+    )
+    var heartbeatTimeout: Duration = WalkOptions.usual.heartbeatTimeout
+
+    func validate() throws {
+        guard !(links && noPing) else {
+            throw ValidationError("use either --links or --no-ping, not both")
+        }
+        guard (1...LookSettings.tableMembers).contains(maxAddresses) else {
+            throw ValidationError("--max-addresses must be from 1 to \(LookSettings.tableMembers)")
+        }
+        guard (1...64).contains(concurrency) else {
+            throw ValidationError("--concurrency must be from 1 to 64")
+        }
+    }
+
+    var settings: WalkSettings {
+        var settings = WalkSettings()
+        settings.testsLinks = links
+        settings.pings = !noPing
+        settings.followsTables = !onlyGiven
+        settings.timeLimit = maxTime
+        settings.addressLimit = maxAddresses
+        settings.parallelLooks = concurrency
+        settings.secondLookAfter = confirmAfter
+        settings.heartbeatTimeout = heartbeatTimeout
+        return settings
+    }
+}
