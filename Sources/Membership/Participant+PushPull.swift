@@ -56,6 +56,11 @@ extension Participant {
         PushPullPace.interval(interval, members: table.count)
     }
 
+    /// Whether the versions in the other side's table allow a merge (protocol §7).
+    package func isCompatible(with remote: PushPull) -> Bool {
+        (try? verifyVersions(of: remote.nodes)) != nil
+    }
+
     private func verifyVersions(of remote: [PushNodeState]) throws(MergeRefusal) {
         let alive = Int(MemberState.alive.rawValue)
         var agreement = VersionAgreement()

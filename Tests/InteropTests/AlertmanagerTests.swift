@@ -55,6 +55,33 @@ struct AlertmanagerTests {
         #expect(try other.metric("alertmanager_cluster_failed_peers") == 1)
     }
 
+    @Test func `each silence reaches three Alertmanagers beside three pingd nodes`() throws {
+        // A push/pull would bring what gossip has lost.
+        let flags = ["--cluster.pushpull-interval=1h"]
+        let first = try Alertmanager.start(flags)
+        let others = try (0..<2).map { _ in
+            try Alertmanager.start(flags + ["--cluster.peer=\(first.address)"])
+        }
+        let nodes = try (1...3).map {
+            try NodeProcess.local("watcher\($0)", ["--join", first.address])
+        }
+        for node in nodes { try node.wait(forMembers: 6) }
+        try eventually { try first.cluster().peers.count == 6 }
+        for number in 1...12 {
+            try first.silence(job: "job\(number)")
+            try eventually("silence \(number) at all") {
+                try others.allSatisfy { try $0.silences() == number }
+            }
+        }
+        #expect(nodes.flatMap(\.warnings) == [])
+    }
+
+    @Test func `a name that delays notifications is a finding`() throws {
+        let other = try Alertmanager.start()
+        let node = try NodeProcess.local("0-first", ["--join", other.address])
+        try eventually { try node.ask("GET /status").body.contains("name-delays-alerts") }
+    }
+
     private static func pair(
         pingdJoins: Bool
     ) throws -> (NodeProcess, Alertmanager) {

@@ -116,7 +116,7 @@ import Testing
             "receive-buffer-bytes": "8192", "send-buffer-bytes": "8192",
             "no-verify-incoming": "true", "no-verify-outgoing": "true", "no-compression": "true",
             "no-lanes": "true", "http-allow": "read,send", "log-level": "debug",
-            "log-format": "json",
+            "log-format": "json", "relay-broadcasts": "true",
         ]
         // What must be given for others to be possible.
         let needed = [

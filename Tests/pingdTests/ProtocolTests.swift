@@ -19,6 +19,15 @@ import Testing
         #expect(file.delegateVersions == Self.serf)
     }
 
+    @Test func `a refused node says so, and never that it has joined`() throws {
+        let picky = try NodeProcess("picky", ["--cidrs-allowed", "127.0.0.1/32"])
+        let node = try NodeProcess("node", ["--advertise", "127.0.0.2", "--join", picky.address])
+        try eventually { try node.ask("GET /status").body.contains("node was refused") }
+        #expect(try node.ask("GET /readyz").status == 503)
+        #expect(node.program.errors.text.contains("refuses this node"))
+        #expect(!node.program.errors.text.contains("joined the cluster"))
+    }
+
     @Test func `a delegate version that is given beats the one of --serf`() throws {
         let flags = ["--serf", "--delegate-protocol-version", "5"]
         let expected = Member.Versions(min: 2, max: 5, current: 5)

@@ -19,6 +19,8 @@ enum FindingCode: String, CaseIterable, Sendable {
     case notJoined = "not-joined"
     /// The address that the node listens on is not one of its machine any more.
     case addressLost = "address-lost"
+    /// Alertmanagers wait for this node before they notify, because its name sorts before theirs.
+    case nameDelaysAlerts = "name-delays-alerts"
     case journalFailing = "journal-failing"
     case consumerBehind = "consumer-behind"
     case outboxFilling = "outbox-filling"

@@ -20,8 +20,7 @@ enum NodeFindings {
     static func of(_ node: NodeFigures) -> [FindingBody] {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
-            certificate(node),
-            messages(node),
+            certificate(node), messages(node), notificationOrder(node),
             node.stored.map { storage($0, node) } ?? [],
         ].flatMap { $0 }
     }
@@ -42,15 +41,21 @@ enum NodeFindings {
             node.uptime > joinTime
         else { return node.knowsMembers ? [] : [searching(node)] }
         let reasons = readiness.joinFailures.map { "\($0)." }
-        let summary = "\(node.name) has reached no member of its cluster since its start."
+        let summary =
+            readiness.isRefused
+            ? "\(node.name) was refused by the cluster that it is to join."
+            : "\(node.name) has reached no member of its cluster since its start."
         return [
             FindingBody(
                 .notJoined,
                 .error,
                 of: node.name,
                 ([summary] + reasons.prefix(1)).joined(separator: " "),
-                advice: "Compare --join, --label and the key with those of a member. The gossip "
-                    + "port must be open for TCP and UDP.",
+                advice: readiness.isRefused
+                    ? "Read the log of that member. To watch the cluster without joining it, "
+                        + "use --observe instead of --join."
+                    : "Compare --join, --label and the key with those of a member. The gossip "
+                        + "port must be open for TCP and UDP.",
                 evidence: reasons
             )
         ]
@@ -65,6 +70,22 @@ enum NodeFindings {
                 of: node.name,
                 "\(node.name) listens on \(address), but its machine has lost that address.",
                 advice: "Give the machine the address again, or restart pingd with the new one."
+            )
+        ]
+    }
+
+    private static func notificationOrder(_ node: NodeFigures) -> [FindingBody] {
+        guard let delayed = node.readiness?.delayedAlertmanagers, delayed > 0 else { return [] }
+        return [
+            FindingBody(
+                .nameDelaysAlerts,
+                .warning,
+                of: node.name,
+                "The name \(node.name) sorts before that of \(delayed) "
+                    + (delayed == 1 ? "Alertmanager, which waits" : "Alertmanagers, which wait")
+                    + " for this node before each notification (15 s by default).",
+                advice: "Start it with a --name that sorts last, such as watcher, or with "
+                    + "--observe instead of --join."
             )
         ]
     }

@@ -144,15 +144,15 @@ final class LinkMeter {
 }
 
 extension ConnectionResult {
-    /// - Parameters:
-    ///   - failure: `nil` if the stream was answered.
-    ///   - isConnected: whether the peer's system had accepted the connection.
-    init(_ failure: StreamFailure?, isConnected: Bool) {
-        switch failure {
-        case nil, .mergeRefused: self = .answered
-        case .malformed(.encrypted), .malformed(.unencrypted), .malformed(.encryption):
+    /// `isConnected` says whether the peer's system had accepted the connection.
+    init(_ answer: Result<StreamFrame?, StreamFailure>, isConnected: Bool) {
+        switch answer {
+        case .success(.ack), .success(.pushPull): self = .answered
+        case .success: self = .stranger
+        case .failure(.malformed(.encrypted)), .failure(.malformed(.unencrypted)),
+            .failure(.malformed(.encryption)):
             self = .otherKey
-        case let failure?:
+        case .failure(let failure):
             self =
                 switch failure.fault(isConnected: isConnected) {
                 case .local: .notTried

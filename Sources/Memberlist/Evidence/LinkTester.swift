@@ -215,13 +215,7 @@ private final class RunningTrial {
 
     private func streamEnded(isBulk: Bool, _ answer: Result<StreamFrame?, StreamFailure>) {
         let stream = streams.removeValue(forKey: isBulk)
-        let failure: StreamFailure? =
-            switch answer {
-            case .success(.ack): nil
-            case .success: .unexpectedAnswer
-            case .failure(let failure): failure
-            }
-        let outcome = ConnectionResult(failure, isConnected: (stream?.bytesWritten ?? 0) > 0)
+        let outcome = ConnectionResult(answer, isConnected: (stream?.bytesWritten ?? 0) > 0)
         node.counters[.streamBytesSent] += UInt64(stream?.bytesWritten ?? 0)
         node.counters[.streamBytesReceived] += UInt64(stream?.bytesRead ?? 0)
         if isBulk {

@@ -167,7 +167,13 @@ final class Joins {
     func noteOwnAnswer(on stream: StreamID) { dials[stream]?.leadsBack = true }
 
     /// Continues the join that a finished push/pull belongs to, if any.
-    func streamEnded(_ stream: StreamID, _ result: Result<Void, StreamFailure>) {
+    ///
+    /// `advice` names flags of pingd, so a node without a delegate leaves it out.
+    func streamEnded(
+        _ stream: StreamID,
+        _ result: Result<Void, StreamFailure>,
+        advice: String? = nil
+    ) {
         guard let dial = dials.removeValue(forKey: stream) else { return }
         let (attempt, address) = (dial.attempt, dial.address)
         switch result {
@@ -176,8 +182,9 @@ final class Joins {
             attempt.succeed(address)
             node.publishIfChanged()
         case .failure(let failure):
-            let isVacant = failure == .dial(.connectionRefused)
-            attempt.fail(address, failure.sentence, isVacant ? .vacant : .unknown)
+            let parts: [String?] = [failure.sentence, node.delegate == nil ? nil : advice]
+            let reason: String = parts.compactMap { $0 }.joined(separator: "; ")
+            attempt.fail(address, reason, JoinObstacle(failure))
         }
         attempt.finishStep()
     }
@@ -188,6 +195,7 @@ final class Joins {
         node.publishIfChanged()
         node.readiness.hasJoined = true
         node.readiness.joinFailures = []
+        node.readiness.isRefused = false
     }
 
     // MARK: Joining in the background
@@ -216,6 +224,7 @@ final class Joins {
             node.logger.info("joined the cluster", metadata: ["contacted": "\(report.contacted)"])
             return
         }
+        node.readiness.isRefused = attempt.obstacles.values.contains { $0.contains(.refused) }
         if !node.readiness.isFirst, isFirst(after: attempt) {
             node.readiness.isFirst = true
             node.logger.info(
@@ -245,7 +254,7 @@ final class Joins {
     /// other addresses, or their names are unknown.
     private func isFirst(after attempt: JoinAttempt) -> Bool {
         let met = Set(node.settings.join.flatMap { attempt.obstacles[$0] ?? [] })
-        return met.contains(.thisNode)
+        return met.contains(.thisNode) && !met.contains(.refused)
             && (formerMembers.isEmpty || !met.contains(.unknown))
     }
 

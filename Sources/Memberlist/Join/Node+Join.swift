@@ -103,6 +103,17 @@ enum JoinObstacle {
     case vacant
     /// There may be a node that cannot be reached.
     case unknown
+    /// A node is there, and does not accept this one.
+    case refused
+
+    init(_ failure: StreamFailure) {
+        self =
+            switch failure {
+            case .dial(.connectionRefused): .vacant
+            case .notAccepted: .refused
+            default: .unknown
+            }
+    }
 }
 
 /// A join that is under way: one pass over a list of addresses.

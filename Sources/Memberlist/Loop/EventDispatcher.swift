@@ -38,6 +38,7 @@ final class EventDispatcher {
         acknowledgement: ManualAcknowledgement? = nil
     ) {
         guard !node.serf.take(payload, by: path) else { return }
+        if path == .packet, let source { node.relay.receive(payload, from: source) }
         let name =
             switch path {
             case .local: node.participant.name.text

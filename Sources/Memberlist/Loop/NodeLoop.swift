@@ -42,6 +42,9 @@ final class NodeLoop {
     private(set) lazy var mismatches = MismatchLog(self)
     private(set) lazy var exchange = StateExchange(self)
     private(set) lazy var joins = Joins(self, resolver: resolver)
+    private(set) lazy var confirmations: JoinConfirmations = JoinConfirmations(self)
+    private(set) lazy var relay: BroadcastRelay = BroadcastRelay(self)
+    private(set) lazy var notificationOrder: NotificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
     private(set) lazy var requests = ParticipantRequests(self)
     private(set) lazy var sender = MessageSender(self)
@@ -134,6 +137,7 @@ final class NodeLoop {
     func shutDown() {
         outbound.shutDown()
         tester.shutDown()
+        confirmations.shutDown()
         inbound.shutDown()
         sender.streams.shutDown()
         calls.shutDown()
@@ -202,8 +206,10 @@ final class NodeLoop {
         guard !isFlushScheduled else { return }
         isFlushScheduled = true
         loop.atEndOfTurn { [self] in
+            confirmations.acceptIfGossipHasArrived()
             isFlushScheduled = false
             lanes.flush()
+            relay.flush()
             packets.flush()
             publishIfChanged()
             metrics.healthScore(is: inspect { $0.healthScore })
@@ -249,6 +255,7 @@ final class NodeLoop {
             )
         )
         delegate?.didPublish()
+        notificationOrder.membersChanged()
         joins.rejoinIfIsolated()
     }
 

@@ -12,7 +12,7 @@ struct NodeCounters {
         case streamBytesReceived, streamBytesSent, streamsAccepted, streamsDialled
         case streamsFailed, streamsRefused, streamTimedOut, streamReset
         case userPacketsReceived, userStreamsReceived, laneMessagesReceived
-        case messagesSent, messagesFailed, messageBytesSent
+        case messagesSent, messagesFailed, messageBytesSent, broadcastsRelayed
         case quarantines, rejoins, nameConflicts, eventsLost
     }
 
@@ -147,6 +147,9 @@ extension NodeCounters {
                 .init("lane", named: "lane-messages-received") { $0[.laneMessagesReceived] },
             ]
         ),
+        .counter("broadcasts_relayed", "Broadcasts of another program that were passed on.") {
+            $0[.broadcastsRelayed]
+        },
     ]
 }
 

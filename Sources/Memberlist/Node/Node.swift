@@ -267,6 +267,10 @@ extension Node {
         package internal(set) var joinFailures: [String] = []
         /// Whether the node still waits for some addresses of its join list to answer.
         package internal(set) var isDialling = false
+        /// Whether a member has refused the node in the last attempt to join.
+        package internal(set) var isRefused: Bool = false
+        /// The Alertmanagers that wait for this node before they notify, because of its name.
+        package internal(set) var delayedAlertmanagers: Int = 0
 
         /// Whether the node is not leaving, and has joined if it was to join.
         ///

@@ -108,6 +108,12 @@ public struct NodeSettings: Sendable {
     ///
     /// Members with incompatible versions refuse to merge (protocol §7).
     public var delegateVersions = Member.Versions(min: 0, max: 0, current: 0)
+    /// Whether to pass each new message that arrives in a packet on to the members without lanes.
+    ///
+    /// Set this in the cluster of a program whose members repeat each other's broadcasts. Otherwise
+    /// this node uses up their transmissions. A packet does not tell whether its message was meant
+    /// for all members or for one. Broadcasts of Alertmanager are passed on without this setting.
+    public var relaysBroadcasts: Bool = false
 
     // MARK: Sizes
 
@@ -138,6 +144,12 @@ public struct NodeSettings: Sendable {
     ///
     /// That heals a split cluster. The pause grows in a large cluster. Zero turns it off.
     public var rejoinInterval = Duration.seconds(60)
+    /// Whether a join fails if the member does not list this node afterwards.
+    ///
+    /// A member that refuses a node does not say so, and answers with its members all the same.
+    /// With this setting the node asks for the member's table again, for up to two seconds, before
+    /// it merges that answer.
+    public var confirmsJoins: Bool = false
     /// Whether to tell Serf agents that the node leaves, before it does.
     ///
     /// Serf, and so Consul and Nomad, take a plain memberlist leave for a failure. With this

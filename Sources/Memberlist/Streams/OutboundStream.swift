@@ -308,6 +308,8 @@ enum StreamFailure: Error, Equatable {
     case unexpectedAnswer
     /// This node refused to merge the members in the answer.
     case mergeRefused(String)
+    /// The peer has answered a join, but does not list this node afterwards.
+    case notAccepted
     case unusableAddress
     /// This machine has no descriptors or no memory left.
     case system(Errno)
@@ -325,7 +327,7 @@ enum StreamFailure: Error, Equatable {
         case .dial(.timedOut): .timedOut
         case .dial, .unusableAddress: .noRoute
         case .timedOut: isConnected ? .unanswered : .timedOut
-        case .lost, .mergeRefused: .unanswered
+        case .lost, .mergeRefused, .notAccepted: .unanswered
         case .closedBeforeReply, .refused, .malformed, .unexpectedAnswer: .stranger
         }
     }
@@ -341,6 +343,7 @@ enum StreamFailure: Error, Equatable {
         case .malformed(let error): "malformed-\(error.reason)"
         case .unexpectedAnswer: "unexpected-answer"
         case .mergeRefused: "merge-refused"
+        case .notAccepted: "join-not-accepted"
         case .unusableAddress: "unusable-address"
         case .system: "system"
         case .stopped: "stopped"
@@ -362,6 +365,7 @@ enum StreamFailure: Error, Equatable {
         case .malformed(let error): "the answer is malformed: \(error)"
         case .unexpectedAnswer: "the answer is of an unexpected type"
         case .mergeRefused(let message): "its members cannot be merged: \(message)"
+        case .notAccepted: "it answers, but refuses this node as a member; its log may say why"
         case .unusableAddress: "it has no usable address"
         case .system(let error): "this machine reports an error: \(error)"
         case .stopped: "the node is shutting down"
@@ -378,7 +382,8 @@ enum StreamFailure: Error, Equatable {
         case .timedOut: .timedOut
         case .unusableAddress: .unusableAddress
         case .stopped: .stopped
-        case .closedBeforeReply, .refused, .malformed, .unexpectedAnswer, .mergeRefused:
+        case .closedBeforeReply, .refused, .malformed, .unexpectedAnswer, .mergeRefused,
+            .notAccepted:
             .connectionLost(errno: 0)
         }
     }

@@ -9,6 +9,15 @@ import Wire
 
 /// Opens the streams that the participant asks for, and hands it their answers.
 final class OutboundStreams {
+    /// A stream that has ended.
+    private struct Exchange {
+        let id: StreamID
+        let peer: SocketAddress?
+        let bytesRead: Int
+        /// Whether the peer's system had accepted the connection.
+        let isConnected: Bool
+    }
+
     private unowned let node: NodeLoop
     private var streams: [StreamID: OutboundStream] = [:]
 
@@ -69,47 +78,79 @@ final class OutboundStreams {
     ) {
         let stream = streams.removeValue(forKey: id)
         if let stream { countMessages(of: stream, purpose, result) }
-        var failure: StreamFailure?
+        let exchange = Exchange(
+            id: id,
+            peer: peer,
+            bytesRead: stream?.bytesRead ?? 0,
+            isConnected: stream.map { $0.bytesWritten > 0 } ?? false
+        )
+        if let peer {
+            let result = ConnectionResult(result, isConnected: exchange.isConnected)
+            node.links.streamEnded(purpose, to: Endpoint(peer), result)
+        }
         switch (result, purpose) {
-        case (.failure(let reason), _): failure = reason
-        case (.success(.error(let message)), _): failure = .refused(message)
+        case (.failure(let failure), _): fail(exchange, failure)
+        case (.success(.error(let message)), _): fail(exchange, .refused(message))
         case (.success(.pushPull(var remote)), .pushPull(let join)):
             // Whether this is a join is this node's decision, not the peer's.
             remote.join = join
-            do throws(MergeRefusal) {
-                let size = stream?.bytesRead ?? 0
-                try node.exchange.merge(remote, size: size, from: peer, answering: id)
-                if join, !node.exchange.isOwn(remote) {
-                    node.joins.markJoined()
-                    node.serf.announceJoin()
-                }
-            } catch {
-                failure = .mergeRefused("\(error)")
-            }
-            if node.exchange.isOwn(remote) { node.joins.noteOwnAnswer(on: id) }
             node.metrics.pushPullEnded(MonotonicClock.now - dialledAt)
+            receive(remote, exchange)
         case (.success(.ack(let ack)), .ping):
             node.run(node.participant.receive(streamAck: ack, for: id, at: node.loop.now))
-        case (.success, _): failure = .unexpectedAnswer
+        case (.success, _): fail(exchange, .unexpectedAnswer)
         }
-        let isConnected = (stream?.bytesWritten ?? 0) > 0
-        if let peer {
-            let result = ConnectionResult(failure, isConnected: isConnected)
-            node.links.streamEnded(purpose, to: Endpoint(peer), result)
-        }
-        if let failure {
-            node.counters[.streamsFailed] += 1
-            node.counters.drop("stream-\(failure.reason)")
-            node.logger.debug("stream failed", metadata: ["reason": "\(failure.sentence)"])
-            if let peer { node.mismatches.note(failure, from: peer) }
-            let fault = failure.fault(isConnected: isConnected)
-            node.run(node.participant.streamFailed(id, fault, at: node.loop.now))
-        }
-        node.joins.streamEnded(id, failure.map { .failure($0) } ?? .success(()))
         node.scheduleFlush()
     }
 
-    private func countMessages(
+    /// Merges the answer to a push/pull; that to a join waits for its confirmation.
+    ///
+    /// After a merge, a refused node would list the members, probe them and gossip to them.
+    private func receive(_ remote: PushPull, _ exchange: Exchange) {
+        guard remote.join, let peer = exchange.peer, node.confirmations.isNeeded(after: remote)
+        else { return merge(remote, exchange) }
+        node.confirmations.confirm(exchange.id, at: peer, after: remote) { [weak self] outcome in
+            switch outcome {
+            case .accepted, .notKnown: self?.merge(remote, exchange)
+            case .refused: self?.fail(exchange, .notAccepted)
+            case .stopped: self?.fail(exchange, .stopped)
+            }
+            self?.node.scheduleFlush()
+        }
+    }
+
+    private func merge(_ remote: PushPull, _ exchange: Exchange) {
+        let (id, size) = (exchange.id, exchange.bytesRead)
+        do throws(MergeRefusal) {
+            try node.exchange.merge(remote, size: size, from: exchange.peer, answering: id)
+        } catch {
+            let advice = JoinAdvice.forVersions(in: remote, speaksSerf: node.settings.speaksSerf)
+            return fail(exchange, .mergeRefused("\(error)"), advice: advice)
+        }
+        if node.exchange.isOwn(remote) {
+            node.joins.noteOwnAnswer(on: id)
+        } else if remote.join {
+            node.joins.markJoined()
+            node.serf.announceJoin()
+        }
+        node.joins.streamEnded(id, .success(()))
+    }
+
+    private func fail(_ exchange: Exchange, _ failure: StreamFailure, advice: String? = nil) {
+        node.counters[.streamsFailed] += 1
+        node.counters.drop("stream-\(failure.reason)")
+        node.logger.debug("stream failed", metadata: ["reason": "\(failure.sentence)"])
+        if let peer = exchange.peer { node.mismatches.note(failure, from: peer) }
+        let fault = failure.fault(isConnected: exchange.isConnected)
+        node.run(node.participant.streamFailed(exchange.id, fault, at: node.loop.now))
+        node.joins.streamEnded(
+            exchange.id,
+            .failure(failure),
+            advice: advice ?? JoinAdvice.forFailure(failure, isConnected: exchange.isConnected)
+        )
+    }
+
+    func countMessages(
         of stream: OutboundStream,
         _ purpose: StreamPurpose,
         _ result: Result<StreamFrame?, StreamFailure>

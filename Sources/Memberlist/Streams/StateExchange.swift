@@ -79,6 +79,7 @@ final class StateExchange {
         if let restarted { node.links.restarted(restarted) }
         guard !remote.userState.isEmpty else { return }
         node.serf.merge(userState: remote.userState)
+        node.notificationOrder.witness(userState: remote.userState)
         node.settings.hooks.mergeRemoteState?(remote.userState, remote.join)
     }
 

@@ -59,6 +59,7 @@ struct Configuration: Sendable {
     init(name: String) {
         node = NodeSettings(name: name)
         node.lanes = true
+        node.confirmsJoins = true
     }
 
     /// Reads and checks every setting, and throws the first error with its place.

@@ -90,6 +90,12 @@ enum ProtocolSettings: SettingGroup {
                 "Join a Serf cluster as a full member: with Serf's tags, events, queries, "
                     + "keys and leave messages."
             ),
+        Setting("relay-broadcasts", \.node.relaysBroadcasts, .on)
+            .help(
+                "Pass each new message that arrives by UDP on to the members that are not pingd, "
+                    + "for programs whose members repeat each other's broadcasts. Those of "
+                    + "Alertmanager are always passed on."
+            ),
         Setting("protocol-version", \.node.protocolVersion, .number(1...5))
             .help("Version of memberlist's protocol to use, 1 to 5. (default: 2)"),
         Setting("delegate-protocol-min", \.node.delegateVersions.min, .number(0...255))

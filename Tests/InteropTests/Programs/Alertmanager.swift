@@ -60,11 +60,27 @@ final class Alertmanager: Sendable {
             .flatMap { $0.last.flatMap { Double($0) } }
     }
 
-    private func ask(_ path: String) throws -> String {
+    /// Silences the alerts of a job.
+    func silence(job: String) throws {
+        let body = """
+            {"matchers":[{"name":"job","value":"\(job)","isRegex":false}],"createdBy":"test",\
+            "comment":"test","startsAt":"2020-01-01T00:00:00Z","endsAt":"2100-01-01T00:00:00Z"}
+            """
+        _ = try ask("/api/v2/silences", ["--json", body])
+    }
+
+    /// The number of its silences.
+    func silences() throws -> Int {
+        struct Silence: Decodable {}
+        let listed = try ask("/api/v2/silences")
+        return try JSONDecoder().decode([Silence].self, from: Data(listed.utf8)).count
+    }
+
+    private func ask(_ path: String, _ arguments: [String] = []) throws -> String {
         let url = "http://127.0.0.1:\(webPort)\(path)"
-        let asked = try TestProgram(installed: "curl").run([
-            "--silent", "--show-error", "--fail", url,
-        ])
+        let asked = try TestProgram(installed: "curl").run(
+            ["--silent", "--show-error", "--fail", url] + arguments
+        )
         guard asked.status == 0 else { throw TestFailure(asked.errors) }
         return asked.output
     }
