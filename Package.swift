@@ -98,7 +98,7 @@ let edges: [Target] = [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging,
-            "LinkDiagnosis", deque,
+            "LinkDiagnosis", "Inspection", deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -113,7 +113,7 @@ let programs: [Target] = [
         dependencies: [
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
-            "Determinism", "TextForms", argumentParser, logging,
+            "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
         ]
     ),
     .executableTarget(

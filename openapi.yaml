@@ -25,6 +25,12 @@ info:
     - `X-Request-Id` is the request's header, or a new id if the request has none.
     - Every response has `Cache-Control: no-store`, except the two pages `/` and `/openapi.yaml`.
 
+    **Observers**
+
+    `pingd --observe` is no member. It serves the operations that read members, events, history,
+    status and metrics, and `forget` for its own list. All others get 409 `only-observing`. Its
+    gossip address and the `self` of `GET /members` are empty.
+
     **Disconnects**
 
     A client that disconnects ends its request: a long poll, an event stream, a call or a proxied
@@ -4300,6 +4306,10 @@ components:
         ready: { type: boolean }
         joined: { type: boolean, description: Whether the node has reached another member. }
         leaving: { type: boolean }
+        observes:
+          type: array
+          description: The addresses of `--observe`; missing at a member.
+          items: { type: string }
         permissions:
           type: array
           description: What the client may do, with its token if one is needed.
@@ -4519,6 +4529,7 @@ components:
             - not-found
             - not-implemented
             - not-permitted
+            - only-observing
             - outbox-full
             - overloaded
             - payload-too-large

@@ -13,7 +13,7 @@ import TLS
 /// A gateway without its listeners: the routes, and the delegate of its source of members.
 ///
 /// This type has what any source allows: the members, their history and their events.
-/// `NodeServices` has the rest, if the source is a node.
+/// `NodeServices` has the rest if the source is a node, and `ObserverRoutes` if it is an observer.
 package final class GatewayServices: NodeDelegate {
     let settings: GatewaySettings
     let logger: Logger
@@ -24,6 +24,7 @@ package final class GatewayServices: NodeDelegate {
     /// All routes of the API, the access policy, and the bodies of the server's own refusals.
     let routes: Router
     private let parts: GatewayParts
+    private let observing: ObserverRoutes?
     private let server = ServerReference()
     private let memory: MemberMemory?
     private let methods: [String: CallMethod]
@@ -44,6 +45,9 @@ package final class GatewayServices: NodeDelegate {
         node = access.map { [admission, server] in
             NodeServices(settings, $0, parts, admission, server, logger: logger)
         }
+        observing = (source as? ClusterObserver).map { [roster, admission, server] in
+            ObserverRoutes($0, roster, parts, admission, server, version: settings.version)
+        }
         history.connect(to: access?.node) { [topic = roster.topic] in topic.wake() }
 
         var routes = Router()
@@ -60,6 +64,7 @@ package final class GatewayServices: NodeDelegate {
         DashboardRoute().add(to: &routes)
         DescriptionRoute().add(to: &routes)
         node?.add(to: &routes)
+        observing?.add(to: &routes)
         self.routes = routes
         methods = node?.methods(reading: routes) ?? [:]
     }
@@ -116,5 +121,7 @@ package final class GatewayServices: NodeDelegate {
         membersChanged()
     }
 
-    package func didMeasure(_ activity: NodeActivity) { node?.sampler.add(activity) }
+    package func didMeasure(_ activity: NodeActivity) {
+        (node?.sampler ?? observing?.sampler)?.add(activity)
+    }
 }

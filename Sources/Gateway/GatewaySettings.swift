@@ -52,6 +52,8 @@ package struct GatewaySettings: Sendable {
     package var announces = false
     /// Announce there that the node has lanes.
     package var hasLanes = false
+    /// The node's label and use of its keys, for `ForeignViews`.
+    package var envelope: GossipEnvelope = GossipEnvelope()
     /// The version of the program, for `GET /self`.
     package var version: String
 

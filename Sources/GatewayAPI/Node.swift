@@ -8,7 +8,7 @@ package struct SelfBody: APIBody {
         case name, version, address, bind, http, tls, uptimeSeconds, incarnation, healthScore
         case protocolVersions = "protocol"
         case delegateVersions = "delegate"
-        case ready, joined, leaving, permissions, counters, queues
+        case ready, joined, leaving, permissions, counters, queues, observes
     }
 
     package var name: String
@@ -40,6 +40,8 @@ package struct SelfBody: APIBody {
     package var counters: [String: UInt64]
     /// Present depths, by kebab-case name.
     package var queues: [String: UInt64]
+    /// The addresses of `--observe`; `nil` for a member.
+    package var observes: [String]?
 
     package init(
         name: String,

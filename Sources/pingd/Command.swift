@@ -68,6 +68,7 @@ struct PingdCommand: ParsableCommand {
             EXAMPLES
               pingd --name node1
               pingd --name node2 --bind :7947 --http :8947 --join localhost:7946 --ping 3s
+              pingd --observe loki-memberlist:7946 --observe-kind loki
               pingd --config /etc/pingd/pingd.yaml --meta zone=1a
 
             \(DaemonExit.help)
@@ -79,6 +80,7 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var identity: Flags<IdentitySettings>
     @OptionGroup(title: "Cluster") var cluster: Flags<ClusterSettingGroup>
     @OptionGroup(title: "Cluster") var history: Flags<HistorySettings>
+    @OptionGroup(title: "Observing") var observe: Flags<ObserveSettings>
     @OptionGroup(title: "Messages") var messages: Flags<MessageSettings>
     @OptionGroup(title: "Journal") var journal: Flags<JournalSettings>
     @OptionGroup(title: "HTTP API") var http: Flags<HTTPSettings>
@@ -95,7 +97,7 @@ struct PingdCommand: ParsableCommand {
         [
             identity.texts, cluster.texts, history.texts, gossip.texts, tuning.texts,
             messages.texts, journal.texts, http.texts, tls.texts, limits.texts, proxy.texts,
-            log.texts,
+            log.texts, observe.texts,
         ]
         .reduce(into: [:]) { all, texts in all.merge(texts) { $1 } }
     }

@@ -98,7 +98,7 @@ import Testing
             .deliveryFailed(id: "a", copies: []),
             .metadataTooLarge(bytes: 600, reserved: 40, left: 400), .leaving,
             .joinFailed([JoinResultBody(address: "a", status: "failed", error: "x")]),
-            .noLiveMember, .membersNotKnown, .memberAlive("a"),
+            .noLiveMember, .membersNotKnown, .memberAlive("a"), .onlyObserving,
             .notEncrypted, .unknownKey("a"), .primaryKey("a"), .keyringFull(limit: 1),
             .keyOfNobody("a"), .wouldCutOff(.use(id: "a"), ["b"], unheard: ["c"]),
             .tooManyKeyChanges, .noCoordinate("a"), .notMeasured("a", "b"), .noMemberWithTags,

@@ -60,7 +60,8 @@ import Testing
     {
         let endings = ["refused_total", "ended_total", "_timestamp_seconds"]
         for family in try await Self.page().families
-        where !endings.contains(where: family.name.hasSuffix) {
+        where !endings.contains(where: family.name.hasSuffix) && !family.name.contains("_observer_")
+        {
             #expect(!family.samples.isEmpty, "\(family.name) has no value")
         }
     }

@@ -44,7 +44,7 @@ import Testing
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
-            "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis",
+            "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis", "Inspection",
         ],
         "Inspection": [
             "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
@@ -57,6 +57,7 @@ import Testing
             "ArgumentParser",
             "PrometheusText", "YAMLText", "FoundationEssentials", "Logging", "Reactor", "TLS",
             "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc", "TextForms",
+            "Inspection", "WireSecurity",
         ],
         "pingctl": [
             "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",

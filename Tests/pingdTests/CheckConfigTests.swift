@@ -58,7 +58,8 @@ import Testing
                 "advertise", "cidrs-allowed", "data-dir", "disable-tcp-pings-for-node",
                 "discover", "http-host", "http-origin", "http-tls-cert", "http-tls-client-ca",
                 "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",
-                "ping",
+                "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
+                "observe-tls-server-name", "ping",
                 "proxy-listen", "proxy-methods", "proxy-path", "send-buffer-bytes", "upstream",
                 "upstream-ca",
             ]

@@ -116,7 +116,9 @@ import Testing
             "receive-buffer-bytes": "8192", "send-buffer-bytes": "8192",
             "no-verify-incoming": "true", "no-verify-outgoing": "true", "no-compression": "true",
             "no-lanes": "true", "http-allow": "read,send", "log-level": "debug",
-            "log-format": "json", "relay-broadcasts": "true",
+            "log-format": "json", "relay-broadcasts": "true", "observe": "h",
+            "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
+            "observe-tls-server-name": "h",
         ]
         // What must be given for others to be possible.
         let needed = [
@@ -129,6 +131,7 @@ import Testing
         // Tokens, keys and certificates are in files: they have tests of their own.
         let files =
             ["http-token-file", "keyring", "upstream-ca"] + TLSSettings.settings.map(\.name)
+            + ["observe-tls-ca", "observe-tls-cert", "observe-tls-key"]
         for setting in Setting.all where !files.contains(setting.name) {
             let name = setting.name
             let text = try #require(values[name], "\(name) is not tried")

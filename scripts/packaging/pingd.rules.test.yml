@@ -144,3 +144,16 @@ tests:
       - { series: 'pingd_node_leaving{job="pingd",instance="a"}', values: '1x30' }
     alert_rule_test:
       - { eval_time: 20m, alertname: PingdNotReady, exp_alerts: [] }
+
+  - name: an observer alerts when a finding lasts, and when no member answers
+    interval: 1m
+    input_series:
+      - { series: 'pingd_observer_findings{job="pingd",instance="a"}', values: '0x5 1x2 0x5 2x15' }
+      - { series: 'pingd_node_ready{job="pingd",instance="b"}', values: '1x15 0x15' }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: [] }
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="PingdObservedTrouble",instance="a"}', value: 1 }
+          - { labels: '{alertname="PingdNotReady",instance="b"}', value: 1 }

@@ -42,7 +42,8 @@ groups:
           description: >-
             It has reached no member since its start, and keeps trying. Look for "not joined" in its
             log, which has the reason for each address. The usual causes are another label or key,
-            and a firewall that blocks the gossip port for TCP or UDP.
+            and a firewall that blocks the gossip port for TCP or UDP. With --observe, no member
+            answers; pingctl status says why.
 
       - alert: PingdRestarts
         expr: changes(process_start_time_seconds{job="pingd"}[1h]) > 2
@@ -100,6 +101,14 @@ groups:
           description: >-
             Its log has both addresses ("two nodes have the same name"). Rename one of them with --name;
             until then its messages go to the other.
+
+      - alert: PingdObservedTrouble
+        expr: pingd_observer_findings > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Something is wrong in the cluster that {{ $labels.instance }} observes
+          description: pingctl doctor on that machine says what it is, and what to do.
 
       # Failure detection
 

@@ -11,6 +11,7 @@
 # Members of the cluster to join, by their gossip ports.
 #join:
 #  - 192.0.2.1:7946
+# To watch that cluster without joining it, write observe in the place of join.
 
 # The address of the HTTP API. Other machines can use the API only with http-token-file or
 # http-tls-client-ca.

@@ -83,9 +83,12 @@ const loadReport = async signal => {
   rates = seconds <= 0 ? null
     : { received: perSecond("inbox-messages-received"), sent: perSecond("messages-sent") };
   report = body;
+  root.dataset.observer = body.observes === undefined ? "no" : "yes";
+  if (body.observes !== undefined) absent.add("messages");
 };
 
 const loadProbes = async signal => {
+  if (report?.observes !== undefined) return;
   const path = lastProbe === null ? "probes" : `probes?after=${lastProbe}`;
   const { body } = await ask(path, { signal });
   if (lastProbe !== null && body.last < lastProbe) probes = new Map();

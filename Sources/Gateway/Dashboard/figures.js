@@ -15,6 +15,10 @@ const paintFigures = () => {
   put($("t-members-more"), [...STATES.slice(1).filter(state => counts[state] > 0)
     .map(state => `${number(counts[state])} ${state}`),
   ...missing === 0 ? ["all present"] : []].join(", "));
+  if (report?.observes !== undefined && !report.ready) {
+    big("t-members", "–", "");
+    put($("t-members-more"), "not known");
+  }
   const { all, median } = roundTrips();
   if (median === undefined) big("t-rtt", "–", "");
   else big("t-rtt", ...milliseconds(median).split(" "));
@@ -37,8 +41,10 @@ const paintReport = () => {
     losses === null ? "" : `in the last ${losses.range}`);
   put($("t-drops-more"), losses === null ? "" : losses.count === 0 ? "nothing was lost"
     : "packets that could not be read or sent");
-  put($("where"), shown(report.address, 60));
-  put($("version"), `pingd ${shown(report.version, 30)}, incarnation ${report.incarnation}`);
+  put($("where"), shown(report.observes === undefined ? report.address
+    : `observes ${report.observes.join(", ")}`, 60));
+  put($("version"), `pingd ${shown(report.version, 30)}${
+    report.observes === undefined ? `, incarnation ${report.incarnation}` : ""}`);
   $("api").hidden = token !== null;
   barSending(report.permissions !== undefined && !report.permissions.includes("send")
     ? `You may ${report.permissions.join(" and ")} here, but not send: `

@@ -18,7 +18,7 @@ const paint = () => {
 
 const paintAll = () => {
   if (self === null || $("main").hidden) return;
-  put($("self"), shown(self, LIMITS.name));
+  put($("self"), shown(self || report?.name || "", LIMITS.name));
   $("self").hidden = false;
   doctor.update();
   paintStatus();

@@ -46,7 +46,7 @@ const paintStatus = () => {
   put($("status-note"), statusNote(counts));
   document.title = `${root.dataset.link === "lost" ? "lost: " : wrong.length > 0
     ? `${number(wrong.length)} wrong: ` : tone === "unknown" ? "not known: " : ""}${
-    shown(self, 40)} · pingd`;
+    shown(self || report?.name || "", 40)} · pingd`;
   paintFindings(all);
   paintUnchecked($("unchecked"), doubts());
 };
@@ -54,7 +54,11 @@ const paintStatus = () => {
 const statusNote = counts => {
   const parts = [];
   const here = members.size - counts.left;
-  if (here <= 1) parts.push(`No other member is known yet${report === null ? ""
+  if (report?.observes !== undefined && !report.ready) {
+    return members.size === 0 ? "No member has answered yet."
+      : "No member answers. The list below is the last one that was known.";
+  }
+  if (here <= 1 && report?.observes === undefined) parts.push(`No other member is known yet${report === null ? ""
     : `; others join with --join ${shown(report.address, 60)}`}.`);
   else if (counts.alive === here) parts.push(`All ${number(here)} members are alive.`);
   else {

@@ -56,6 +56,13 @@ extension Problem {
         retry: .afterOneSecond
     )
 
+    /// The request needs a member of the cluster, and the gateway's source is an observer.
+    static let onlyObserving = Problem(
+        .conflict,
+        "only-observing",
+        "This gateway only observes its cluster (--observe); the request needs one that has joined."
+    )
+
     /// No member is alive or suspect, not even this node.
     static let noLiveMember = Problem(
         .serviceUnavailable,

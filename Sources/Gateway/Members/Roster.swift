@@ -133,6 +133,7 @@ final class Roster: Sendable {
 
     /// Whether the node has found its cluster, and knows the fate of the members that it remembers.
     var isComplete: Bool {
+        guard source.isCurrent else { return false }
         if hasCompleted.load(ordering: .acquiring) { return true }
         let readiness = source.readiness
         guard mayComplete(readiness), readiness.hasJoined || search != .discovery else {
@@ -184,7 +185,7 @@ final class Roster: Sendable {
     }
 
     private func endSearch() {
-        guard !isComplete, let hooks = hooks.withLock({ $0 }) else { return }
+        guard !isComplete, source.isCurrent, let hooks = hooks.withLock({ $0 }) else { return }
         history.declareUnheardMembersDead().forEach(hooks.whenDead)
         hasCompleted.store(true, ordering: .releasing)
         hooks.whenComplete()

@@ -16,7 +16,9 @@ struct MetricsRoute: Sendable {
     /// Well below the 10 s that Prometheus gives a scrape.
     private static let timeout: Duration = .seconds(2)
 
-    let access: NodeAccess
+    let roster: Roster
+    /// `nil` for an observer, which has no node to ask.
+    let access: NodeAccess?
     let server: ServerReference
     let counts: NamedCounts
     let registry: MetricsRegistry
@@ -29,7 +31,8 @@ struct MetricsRoute: Sendable {
     private func metrics(_: Request) -> Handling {
         let scrape = Scrape()
         return .callback(Deadline(Self.timeout) { response(scrape.now) }) { responder in
-            access.report { report in
+            if access == nil { _ = scrape.add(nil as NodeReport?) }
+            access?.report { report in
                 if scrape.add(report) { responder.complete { response(scrape.now) } }
             }
             server.measure { measurements in
@@ -59,14 +62,12 @@ struct MetricsRoute: Sendable {
     private func writeNode(_ report: NodeReport?, to writer: inout ExpositionWriter) {
         writer.begin(.gauge("pingd_build_info", "Always 1; the label says which version runs."))
         writer.sample(1.0, LabelText([("version", version)]))
+        writer.write(.gauge("pingd_node_ready", "1 if GET /readyz returns 200."), roster.isReady)
+        guard access != nil else { return }
         let answered =
             "1 if the node's thread answered this scrape; if 0, its series are missing."
         writer.write(.gauge("pingd_node_responding", answered), report != nil)
-        let readiness = access.node.readiness
-        writer.write(
-            .gauge("pingd_node_ready", "1 if GET /readyz returns 200."),
-            access.isReady
-        )
+        let readiness = roster.readiness
         writer.write(
             .gauge(
                 "pingd_node_joined",
@@ -91,12 +92,18 @@ struct MetricsRoute: Sendable {
     /// `memberlist_node_instances` forgets a dead member after half a minute, before an alert can
     /// fire.
     private func writeMembers(to writer: inout ExpositionWriter) {
-        let members = access.roster.soFar.snapshot.members
-        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
-        for state in Member.State.allCases {
-            let count = members.count { $0.state == state }
-            writer.sample(UInt64(count), LabelText([("state", state.rawValue)]))
+        let known = roster.soFar
+        // An observer that gets no answer knows no number; zero would mean an empty cluster.
+        let states: [Member.State] = access != nil || known.isComplete ? Member.State.allCases : []
+        let counts = states.map { state in
+            (state.rawValue, UInt64(known.snapshot.members.count { $0.state == state }))
         }
+        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
+        for (state, count) in counts { writer.sample(count, LabelText([("state", state)])) }
+        // A node reports this family through swift-metrics; alerts need it of an observer too.
+        guard access == nil else { return }
+        writer.begin(.gauge("memberlist_node_instances", "Members by their state."))
+        for (state, count) in counts { writer.sample(count, LabelText([("node_state", state)])) }
     }
 
     private func writeRequests(

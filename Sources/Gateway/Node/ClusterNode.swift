@@ -12,8 +12,14 @@ package protocol MemberSource: Sendable {
     /// The version of the snapshot, which costs less to read.
     var snapshotVersion: UInt64 { get }
     var readiness: Node.Readiness { get }
+    /// Whether the snapshot shows the present; an observer's does not while no member answers.
+    var isCurrent: Bool { get }
     /// Runs `work` in order with the source's events; it must not block.
     func perform(_ work: @escaping @Sendable () -> Void)
+}
+
+extension MemberSource {
+    package var isCurrent: Bool { true }
 }
 
 /// A source that is a member itself, and so can act in its cluster; `Node` documents each method.

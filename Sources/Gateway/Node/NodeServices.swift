@@ -65,6 +65,7 @@ final class NodeServices: Sendable {
             { parts.calls.readings(CallBroker.callMetrics) },
             { [proxyCounts] in proxyCounts.readings },
             { [eventsAndQueries] in eventsAndQueries.readings },
+            { ClusterObserver.noReadings },
         ])
         forgetting = ForgetRoute(access: access, history: parts.history)
         own = SelfRoute(
@@ -88,6 +89,7 @@ final class NodeServices: Sendable {
         own.add(to: &routes)
         diagnosis.add(to: &routes)
         MetricsRoute(
+            roster: access.roster,
             access: access,
             server: server,
             counts: counts,

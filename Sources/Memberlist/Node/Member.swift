@@ -3,7 +3,7 @@
 import Determinism
 import JSONText
 import Membership
-import Wire
+package import Wire
 
 /// One member of the cluster, as the local node sees it.
 public struct Member: Sendable, Equatable {
@@ -221,7 +221,7 @@ extension Member {
 }
 
 extension Member.Versions {
-    static func `protocol`(_ vector: VersionVector) -> Self {
+    package static func `protocol`(_ vector: VersionVector) -> Self {
         Self(
             min: vector.protocolMin,
             max: vector.protocolMax,
@@ -229,7 +229,7 @@ extension Member.Versions {
         )
     }
 
-    static func delegate(_ vector: VersionVector) -> Self {
+    package static func delegate(_ vector: VersionVector) -> Self {
         Self(
             min: vector.delegateMin,
             max: vector.delegateMax,

@@ -278,3 +278,10 @@ extension Node {
         public var isReady: Bool { !isLeaving && (hasJoined || isFirst || !wantsToJoin) }
     }
 }
+
+extension Node.Readiness {
+    /// The readiness of a source of members that is no node.
+    package init(hasReachedCluster: Bool) {
+        self.init(wantsToJoin: true, hasJoined: hasReachedCluster, isLeaving: false)
+    }
+}

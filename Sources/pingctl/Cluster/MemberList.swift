@@ -17,7 +17,7 @@ enum MemberList {
         _ query: QueryText,
         _ client: GatewayClient
     ) throws(PingctlError) {
-        let incomplete = MemberList.incomplete(node: answer.body.localName)
+        let incomplete = MemberList.incomplete(node: answer.body.viewer)
         if let isComplete = answer.body.complete {
             self = isComplete ? .complete(answer.body) : incomplete
         } else if try Self.hasJoined(client) {
@@ -35,6 +35,9 @@ enum MemberList {
     ) -> String? {
         let isComplete = answer.body.complete ?? (try? hasJoined(client))
         guard isComplete == false else { return nil }
+        guard !answer.body.localName.isEmpty else {
+            return "no member answers the observer, so the list may be old; see pingctl status"
+        }
         return "\(answer.body.localName) has not found its cluster yet, so members may be "
             + "missing; see pingctl status"
     }
@@ -49,4 +52,9 @@ enum MemberList {
             return true
         }
     }
+}
+
+extension MembersBody {
+    /// The name of the node that has answered; an observer has no name in the list.
+    var viewer: String { localName.isEmpty ? "the observer" : localName }
 }

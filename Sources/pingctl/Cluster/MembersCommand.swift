@@ -293,7 +293,7 @@ struct MemberColumns {
         fit(console)
         let counts = members.counts
         let title =
-            "\(members.localName) at \(server): \(counts.alive) alive, \(counts.suspect) suspect, "
+            "\(members.viewer) at \(server): \(counts.alive) alive, \(counts.suspect) suspect, "
             + "\(counts.dead) dead, \(counts.left) left"
         let columns = console.columns ?? 80
         var lines = [DisplayWidth.cut(PrintableText.escaping(title), to: columns), ""]

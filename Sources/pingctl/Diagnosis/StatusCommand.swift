@@ -60,9 +60,10 @@ struct StatusCommand: TableCommand {
         let (node, counts) = (status.node, status.counts)
         let count = FindingReport.count(status.findings)
         report.add(Verdict(status.verdict, ok: status.ok), count)
+        let place = node.address.isEmpty ? "(observer)" : "at \(node.address)"
         let health = node.healthScore == 0 ? "" : ", health score \(node.healthScore)"
         report.add(
-            "\(node.name) at \(node.address), pingd \(node.version), "
+            "\(node.name) \(place), pingd \(node.version), "
                 + "up \(ElapsedTime.text(seconds: node.uptimeSeconds))"
                 + (node.ready ? "" : ", not ready") + health,
             behind: "node     "

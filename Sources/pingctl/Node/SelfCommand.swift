@@ -50,7 +50,7 @@ enum SelfTable {
             ? Table.Cell("leaving", colour: .dim)
             : node.ready
                 ? Table.Cell("ready", colour: .green) : Table.Cell("not ready", colour: .yellow)
-        let facts: [[Table.Cell]] = [
+        var facts: [[Table.Cell]] = [
             ["name", "\(node.name)"],
             ["state", state],
             ["joined", node.joined ? "yes" : "no"],
@@ -63,6 +63,11 @@ enum SelfTable {
             ["health score", "\(node.healthScore)"],
             ["protocol", "\(protocols.current) (\(protocols.min)-\(protocols.max))"],
         ]
+        if let addresses = node.observes {
+            // An observer has only name, state, API, version and uptime.
+            facts =
+                facts[..<2] + [["observes", "\(addresses.joined(separator: ", "))"]] + facts[5..<8]
+        }
         let numbers = numbers("queue", node.queues) + numbers("counter", node.counters)
         return console.table(["", ""], facts + numbers)
     }

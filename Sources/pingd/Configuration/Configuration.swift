@@ -34,6 +34,8 @@ struct Configuration: Sendable {
     var keyring: [[UInt8]] = []
     var pingPong = PingPongSettings(interval: nil, answers: true, transcript: { _ in })
 
+    var observing: Observing = Observing()
+
     /// The settings of the gateway, except for those that `gatewaySettings` adds.
     var gateway = GatewaySettings(version: ProgramVersion.text)
     var http = HTTPAddress.tcp(.http)
@@ -103,6 +105,8 @@ struct Configuration: Sendable {
                 "\(address) is already the address of the API; use another one, or a host name"
             )
         }
+        // An observer has no node, whose settings could contradict each other.
+        guard try observerSettings() == nil else { return }
         if joinOnce, node.join.isEmpty {
             throw refuse(["join-once"], "there is no node to join; give an address with --join")
         }
@@ -142,6 +146,9 @@ struct Configuration: Sendable {
                 "http-token-file is no longer set; to allow clients without a token, restart pingd"
             )
         }
+        guard isObserver == former.isObserver else {
+            throw .configuration("observe was added or removed; that needs a restart of pingd")
+        }
         try checkReloadOfTLS(from: former)
         if let file = given.emptyFile, !gateway.allowed.isSubset(of: former.gateway.allowed) {
             throw .configuration(
@@ -153,6 +160,16 @@ struct Configuration: Sendable {
         if let path = newKeyring, keys != former.keys {
             throw .configuration("the keyring \(path) no longer exists; restore it")
         }
+    }
+
+    /// The changed settings that a reload applies, without those named in `refused`.
+    func reloadableChanges(from former: Configuration, except refused: Set<String>) -> [Setting] {
+        var refused: Set<String> = refused
+        // A running API goes on to speak TLS, or not to.
+        if (tls.certificate == nil) != (former.tls.certificate == nil) {
+            refused.formUnion(TLSSettings.settings.map(\.name))
+        }
+        return differences(from: former).filter { $0.reloads && !refused.contains($0.name) }
     }
 
     /// The settings whose values differ, in the order of `Setting.all`.
@@ -212,9 +229,11 @@ extension Configuration {
             case nil: .api
             }
         settings.tokens = httpTokens?.tokens ?? []
-        settings.search = joinOnce ? .joinOnce : discover == nil ? .joinList : .discovery
+        settings.search =
+            joinOnce && !isObserver ? .joinOnce : discover == nil ? .joinList : .discovery
         settings.announces = true
         settings.hasLanes = node.lanes
+        (settings.envelope.label, settings.envelope.encrypts) = (node.label, node.verifyOutgoing)
         return settings
     }
 

@@ -99,7 +99,7 @@ extension Setting {
         HTTPLimitSettings.settings,
         ApplicationSettings.settings, MessageSettings.settings, JournalSettings.settings,
         ClusterSettingGroup.settings, HistorySettings.settings, ProtocolSettings.settings,
-        TuningSettings.settings, LogSettings.settings,
+        ObserveSettings.settings, TuningSettings.settings, LogSettings.settings,
     ]
     .flatMap(\.self)
 

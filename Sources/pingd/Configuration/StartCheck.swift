@@ -16,8 +16,21 @@ enum StartCheck {
     static func run(_ configuration: Configuration) throws(StartFailure) -> [String] {
         var remarks: [String] = []
         let bind = configuration.bind
-        let node = RunningNode(on: bind.port)
-        if let node { remarks.append("\(node) has \(bind) now.") } else { try checkGossip(bind) }
+        // The port by which a running pingd with these settings is found; 0 if there is no such.
+        let port: UInt16 =
+            switch configuration.http {
+            case _ where !configuration.isObserver: bind.port
+            case .tcp(let address): address.port
+            default: 0
+            }
+        let node = RunningNode(on: port)
+        if !configuration.isObserver {
+            if let node {
+                remarks.append("\(node) has \(bind) now.")
+            } else {
+                try checkGossip(bind)
+            }
+        }
         if case .tcp(let address) = configuration.http, let node = RunningNode(on: address.port) {
             remarks.append("\(node) has \(address) now.")
         } else {
@@ -34,7 +47,7 @@ enum StartCheck {
             do throws(JournalError) {
                 try checkDirectory(directory)
                 // The node with these settings would have the port, too.
-                if node == nil, bind.port != 0 { try checkLock(directory) }
+                if node == nil, port != 0 { try checkLock(directory) }
             } catch {
                 throw StartFailure(error)
             }

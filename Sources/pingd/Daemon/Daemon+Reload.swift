@@ -48,10 +48,6 @@ extension Daemon {
         await gateway.turned()
         // The node can refuse its keys and tags.
         var refused: Set = ["key", "keyring", "meta"]
-        // A running API goes on to speak TLS, or not to.
-        if (next.tls.certificate == nil) != (current.tls.certificate == nil) {
-            refused.formUnion(TLSSettings.settings.map(\.name))
-        }
         let keys = await gateway.betweenKeyChanges { [current] in
             await reloadKeys(next, insteadOf: current, readAfter: reading.keyringSaves, node)
         }
@@ -60,9 +56,19 @@ extension Daemon {
         // Tags that were changed over HTTP stay, unless the configuration has other tags now.
         let hasTags: Bool? = next.tags == current.tags ? nil : await adopt(next.tags, gateway)
         if hasTags == true { refused.remove("meta") }
-        let changed = next.differences(from: current)
-        let applied = changed.filter { $0.reloads && !refused.contains($0.name) }
+        let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }
+        logReload(of: applied, wanted: next, current: current, gateway)
+        return keys.isAdopted != false && hasTags != false
+    }
+
+    /// Logs what a reload has changed and what needs a restart, and applies the log level.
+    func logReload(
+        of applied: [Setting],
+        wanted next: Configuration,
+        current: Configuration,
+        _ gateway: Gateway
+    ) {
         var logger = logger
         // The new level could hide this line, so it is written first.
         logger.notice(
@@ -77,7 +83,14 @@ extension Daemon {
         if applied.contains(where: { $0.name == "http-tls-cert" }) {
             warnOfCertificate(of: gateway)
         }
-        return keys.isAdopted != false && hasTags != false
+    }
+
+    /// Reports the end of a reload to those that wait for it, and begins the next one if any.
+    func finishReload(_ reloads: inout ReloadQueue, isReloaded: Bool, status: String) {
+        let requests: [ReloadRequest] = reloads.finish()
+        let note: String = isReloaded ? "" : "; the reload failed, see the log"
+        if reloads.isIdle { supervisor.ready(status + note) } else { readSettings() }
+        for request in requests { request.answer(isReloaded: isReloaded) }
     }
 
     /// Gives the node the keys of the settings, if they differ from its own.
@@ -114,7 +127,7 @@ extension Daemon {
     }
 
     /// Updates the gateway, which keeps its address: that address must not become open to all.
-    private func apply(
+    func apply(
         _ next: Configuration,
         to gateway: Gateway,
         insteadOf current: Configuration

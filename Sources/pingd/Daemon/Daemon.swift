@@ -46,6 +46,10 @@ struct Daemon: Sendable {
 
     private func run(_ journal: JournalStore?) async -> Result<DaemonExit, StartFailure> {
         do {
+            if let settings = try configuration.observerSettings() {
+                try await observe(settings, journal)
+                return .success(.done)
+            }
             let (node, gateway) = try await start(journal)
             let exitStatus = await attend(node, gateway)
             await stop(node, gateway)
@@ -141,6 +145,10 @@ struct Daemon: Sendable {
         if configuration.tls.secret?.isOpenToAll == true {
             logger.warning("every user of this machine may read or change the key of the HTTP API")
         }
+        if (configuration.observing.key ?? configuration.observing.certificate)?.isOpenToAll == true
+        {
+            logger.warning("every user of this machine may read or change the key of --observe")
+        }
         for variable in configuration.given.mistypedVariables {
             logger.warning(
                 "an environment variable is unknown, and is probably mistyped",
@@ -172,7 +180,7 @@ struct Daemon: Sendable {
     }
 
     /// Writes the key to the keyring file if both are given and the file does not exist yet.
-    private func makeKeyring() throws(StartFailure) {
+    func makeKeyring() throws(StartFailure) {
         if let path = configuration.newKeyring {
             do throws(SettingError) {
                 try KeyringFile.write(configuration.keys, path: path)
@@ -191,7 +199,13 @@ struct Daemon: Sendable {
             let (addresses, post) = (configuration.node.join, post)
             Task { post(.joinEnded(await node.join(addresses))) }
         }
-        let supervision = supervise(node, gateway) + [watchCertificate(of: gateway)]
+        let supervision =
+            supervise(
+                gateway,
+                status: { status(of: node) },
+                isAlive: { await node.report() != nil }
+            )
+            + [watchCertificate(of: gateway)]
         let discovery = discover(for: node)
         defer {
             discovery?.cancel()
@@ -213,14 +227,7 @@ struct Daemon: Sendable {
                 if reloads.add(request) { readSettings() }
             case .settingsRead(let reading):
                 let isReloaded: Bool = await reload(&current, reading, node, gateway)
-                let requests: [ReloadRequest] = reloads.finish()
-                let note: String = isReloaded ? "" : "; the reload failed, see the log"
-                if reloads.isIdle {
-                    supervisor.ready(status(of: node) + note)
-                } else {
-                    readSettings()
-                }
-                for request in requests { request.answer(isReloaded: isReloaded) }
+                finishReload(&reloads, isReloaded: isReloaded, status: status(of: node))
             case .joinEnded(let report):
                 logFailures(of: report)
                 if report.contacted == 0 { return .nobodyReached }

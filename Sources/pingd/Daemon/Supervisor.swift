@@ -107,14 +107,20 @@ extension Daemon {
     }
 
     /// Starts the tasks that notify the service manager, if there is one.
-    func supervise(_ node: Node, _ gateway: Gateway) -> [Task<Void, Never>] {
+    ///
+    /// `isAlive` waits until the source of the members responds.
+    func supervise(
+        _ gateway: Gateway,
+        status: @escaping @Sendable () -> String,
+        isAlive: @escaping @Sendable () async -> Bool
+    ) -> [Task<Void, Never>] {
         guard supervisor.isThere else { return [] }
-        var tasks = [Task { await notifyOfStatus(of: node) }]
+        var tasks = [Task { await notify(of: status) }]
         if let period = supervisor.watchdogPeriod {
             let watchdog = Watchdog(
                 period: period,
                 parts: [
-                    { await node.report() != nil },
+                    isAlive,
                     {
                         await gateway.turned()
                         return true
@@ -127,11 +133,11 @@ extension Daemon {
         return tasks
     }
 
-    private func notifyOfStatus(of node: Node) async {
-        var last = status(of: node)
+    private func notify(of status: () -> String) async {
+        var last = status()
         while !Task.isCancelled {
             try? await Task.sleep(for: Self.statusInterval)
-            let present = status(of: node)
+            let present = status()
             if present != last, !Task.isCancelled { supervisor.status(present) }
             last = present
         }

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Determinism
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import Inspection
+import Memberlist
+import PrometheusText
+import Reactor
+import TextForms
+
+/// The routes of a gateway whose source is a `ClusterObserver`, beside those that read members.
+struct ObserverRoutes: Sendable {
+    /// The paths that need a member of the cluster, with the permission that they ask for.
+    private static let refused: [(pattern: String, group: RouteGroup)] = [
+        ("/send", .send), ("/send/{id}", .read), ("/broadcast", .send), ("/events/{name}", .send),
+        ("/queries/{path...}", .send), ("/rpc/{path...}", .send), ("/proxy/{path...}", .send),
+        ("/messages", .read), ("/messages/{path...}", .read), ("/consumers", .read),
+        ("/consumers/{name}", .operate), ("/meta", .read), ("/keys", .operate),
+        ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
+        ("/rtt", .read), ("/nodes/{path...}", .read),
+    ]
+
+    let sampler: Sampler
+    private let observer: ClusterObserver
+    private let roster: Roster
+    private let parts: GatewayParts
+    private let admission: AccessControl
+    private let server: ServerReference
+    private let counts: NamedCounts
+    private let version: String
+
+    init(
+        _ observer: ClusterObserver,
+        _ roster: Roster,
+        _ parts: GatewayParts,
+        _ admission: AccessControl,
+        _ server: ServerReference,
+        version: String
+    ) {
+        (self.observer, self.roster, self.parts) = (observer, roster, parts)
+        (self.admission, self.server, self.version) = (admission, server, version)
+        sampler = Sampler(members: { roster.soFar.snapshot }, received: { 0 })
+        counts = NamedCounts(sources: [
+            { server.readings }, { parts.feed.readings }, { observer.readings },
+        ])
+    }
+
+    func add(to router: inout Router) {
+        router.on(.get, "/self", for: .read, respond: show)
+        router.on(.get, "/status", for: .read, respond: status)
+        router.on(.get, "/doctor", for: .read, respond: doctor)
+        router.on(.post, "/members/{name}/forget", for: .operate, respond: forget)
+        MetricsRoute(
+            roster: roster,
+            access: nil,
+            server: server,
+            counts: counts,
+            registry: MetricsRegistry([:]),
+            version: version
+        ).add(to: &router)
+        SamplesRoute(sampler: sampler).add(to: &router)
+        BackupRoute(journal: parts.hooks.journal).add(to: &router)
+        for (pattern, group) in Self.refused {
+            router.onStreamed(pattern, for: group) { _, _ in .now(Problem.onlyObserving.response) }
+        }
+    }
+
+    private var uptimeSeconds: Double { (MonotonicClock.now - observer.startedAt) / .seconds(1) }
+    private var now: String { Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000) }
+
+    private func show(_ request: Request) -> Response {
+        let (settings, readings) = (observer.settings, counts.now(with: nil))
+        let noVersions = VersionsBody(min: 0, max: 0, current: 0)
+        var body = SelfBody(
+            name: settings.name,
+            version: version,
+            address: "",
+            bind: "",
+            http: server.address ?? "",
+            tls: server.speaksTLS ? true : nil,
+            uptimeSeconds: uptimeSeconds,
+            incarnation: 0,
+            healthScore: 0,
+            protocolVersions: noVersions,
+            delegateVersions: noVersions,
+            ready: roster.isReady,
+            joined: false,
+            leaving: false,
+            permissions: admission.permissions(of: request).map(\.rawValue),
+            counters: readings.counters,
+            queues: readings.gauges
+        )
+        body.observes = settings.addresses.map {
+            ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)"
+        }
+        return Response(json: body, capacity: 2_048)
+    }
+
+    private func diagnosis(
+        of round: ClusterObserver.Round?,
+        _ members: RosterSnapshot
+    ) -> ObserverDiagnosis {
+        let forgotten = parts.history.formerMembers.filter { $0.value.ending == .removed }
+        return ObserverDiagnosis(round, members, forgotten: Set(forgotten.keys))
+    }
+
+    private func status(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        let (round, members) = (observer.latestRound, roster.soFar)
+        let found: ObserverDiagnosis = diagnosis(of: round, members)
+        let body = StatusBody(
+            at: now,
+            node: StatusBody.Node(
+                name: observer.settings.name,
+                version: version,
+                address: "",
+                uptimeSeconds: uptimeSeconds,
+                healthScore: 0,
+                ready: members.isComplete
+            ),
+            counts: MembersBody.Counts(members.snapshot),
+            findings: found.findings,
+            unchecked: found.unchecked + (round?.reasons ?? [])
+        )
+        return Response(json: body, capacity: 1_024)
+    }
+
+    /// Reports the latest round, so that clients cannot multiply the load on the members.
+    private func doctor(_ request: Request) throws(Problem) -> Response {
+        _ = try request.query.timeout(standard: .seconds(5))
+        let round: ClusterObserver.Round? = observer.latestRound
+        let found: ObserverDiagnosis = diagnosis(of: round, roster.soFar)
+        let body = DoctorBody(
+            at: now,
+            asked: round?.report.asked ?? 0,
+            answered: round?.report.answered ?? 0,
+            silent: round?.silent ?? [],
+            findings: found.findings,
+            unchecked: found.unchecked
+        )
+        return Response(json: body, capacity: 2_048)
+    }
+
+    /// Removes a former member from this gateway's list; the cluster hears nothing of it.
+    private func forget(_ request: Request) throws(Problem) -> Response {
+        _ = try request.query.timeout(standard: .seconds(5))
+        try request.requireNoMembers(of: "a request to forget a member")
+        let (name, members) = (request.parameters["name"] ?? "", try roster.complete())
+        switch parts.history.remove(name, from: members) {
+        case .alive: throw .memberAlive(name)
+        case .unknown: throw .noSuchMember(name, in: members)
+        case .removed:
+            let forgotten: [String] = [observer.settings.name]
+            return Response(json: ForgetBody(name: name, forgotten: forgotten, silent: []))
+        }
+    }
+}

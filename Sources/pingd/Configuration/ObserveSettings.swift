@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Gateway
+import Inspection
+import Memberlist
+import TLS
+import WireSecurity
+
+/// The cluster that pingd watches without joining it.
+enum ObserveSettings: SettingGroup {
+    static let settings: [Setting] = [
+        Setting("observe", \.observing.addresses, .list("addr", JoinText.addresses)).reloadable
+            .help(
+                "Gossip address of a member to watch instead of joining; repeatable, or separated "
+                    + "by commas. pingd then opens no gossip port, and serves members, events, "
+                    + "findings and metrics. --key, --keyring, --label and --cidrs-allowed apply."
+            ),
+        Setting("observe-kind", \.observing.kind, .optional(.choice("program"))).reloadable
+            .help(
+                "The program of that cluster, which sets the transport and the default port: "
+                    + ClusterKind.allCases.map(\.rawValue).joined(separator: ", ")
+                    + ". (default: guessed at one member)"
+            ),
+        Setting(
+            "observe-interval",
+            \.observing.interval,
+            .time(.seconds(1)...Duration.seconds(600))
+        )
+        .reloadable
+        .help("Time between two rounds of looks, each at up to 16 members. (default: 10s)"),
+        Setting("observe-heartbeat-timeout", \.observing.heartbeatTimeout, .time)
+            .help("Age from which a heartbeat in a ring is too old; 0s: never. (default: 1m)"),
+        Setting("observe-tls-ca", \.observing.authorities, .certificates).reloadable
+            .help("Ask members over TLS, and trust the authorities in this PEM file."),
+        Setting("observe-tls-cert", \.observing.certificate, .certificates).reloadable
+            .help("Ask members over TLS, and show them the certificate in this PEM file."),
+        Setting("observe-tls-key", \.observing.key, .certificates).reloadable
+            .help("File with the private key, if that certificate's file does not contain it."),
+        Setting(
+            "observe-tls-server-name",
+            \.observing.serverName,
+            .optional(.line("name", limitBytes: 255))
+        ).reloadable
+            .help("Name that the members' certificates must have. (default: their IP address)"),
+    ]
+}
+
+/// The values of `ObserveSettings`.
+struct Observing: Sendable {
+    /// Empty for a pingd that is a member.
+    var addresses: [String] = []
+    var kind: ClusterKind?
+    var interval: Duration = .seconds(10)
+    var heartbeatTimeout: Duration = ClusterSurvey.usualHeartbeatTimeout
+    var authorities: CertificateFile?
+    var certificate: CertificateFile?
+    var key: CertificateFile?
+    var serverName: String?
+
+    var usesTLS: Bool { authorities != nil || certificate != nil || serverName != nil }
+}
+
+extension Configuration {
+    var isObserver: Bool { !observing.addresses.isEmpty }
+
+    /// The settings of the observer; `nil` for a member.
+    ///
+    /// Throws if they contradict each other, or other settings.
+    func observerSettings() throws(StartFailure) -> ObserverSettings? {
+        guard isObserver else { return nil }
+        let ofMembers: [String: Bool] = [
+            "join": !node.join.isEmpty, "discover": discover != nil,
+            "ping": pingPong.interval != nil,
+            "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
+        ]
+        if let name = ofMembers.filter(\.value).keys.min() {
+            throw refusal(name, "only a member can use this; leave out either it or --observe")
+        }
+        let port: UInt16 = observing.kind?.defaultPort ?? ClusterKind.usualPort
+        let addresses = try observing.addresses.map { text throws(StartFailure) in
+            guard let address = GivenAddress(text, defaultPort: port) else {
+                throw refusal("observe", "\(text.quoted) is not valid; write HOST or HOST:PORT")
+            }
+            return address
+        }
+        var settings = ObserverSettings(name: node.name, addresses: addresses)
+        settings.interval = observing.interval
+        settings.heartbeatTimeout = observing.heartbeatTimeout
+        settings.look = try lookSettings()
+        return settings
+    }
+
+    private func lookSettings() throws(StartFailure) -> LookSettings {
+        var look = LookSettings()
+        look.label = node.label
+        guard let keyring = try? Keyring(keys) else { throw refusal("key", "the key is not valid") }
+        look.keyring = keyring
+        look.allowedNetworks = try node.cidrsAllowed.map { text throws(StartFailure) in
+            guard let network = AllowedNetwork(cidr: text) else {
+                throw refusal("cidrs-allowed", "\(text.quoted) is not a network like 10.0.0.0/8")
+            }
+            return network
+        }
+        if let kind = observing.kind {
+            guard let transport = kind.transport(withTLS: observing.usesTLS) else {
+                throw refusal(
+                    "observe-kind",
+                    "\(kind.rawValue) does not gossip over TLS; leave out --observe-tls-…"
+                )
+            }
+            look.transport = transport
+        }
+        look.trust = try trustInMembers()
+        look.serverName = observing.serverName
+        return look
+    }
+
+    private func trustInMembers() throws(StartFailure) -> ServerTrust? {
+        guard observing.key == nil || observing.certificate != nil else {
+            throw refusal(
+                "observe-tls-key",
+                "a certificate is missing; give one with --observe-tls-cert"
+            )
+        }
+        guard observing.usesTLS else { return nil }
+        var blamed: String = "observe-tls-ca"
+        do throws(CertificateError) {
+            let trust = try ServerTrust(observing.authorities)
+            guard let certificate = observing.certificate else { return trust }
+            blamed = "observe-tls-cert"
+            return try ServerTrust(observing.authorities, showing: certificate, key: observing.key)
+        } catch {
+            let error = SettingError(error.description, ofTarget: true)
+            throw StartFailure(error, at: given.origin(of: [blamed]))
+        }
+    }
+
+    private func refusal(_ name: String, _ sentence: String) -> StartFailure {
+        StartFailure(SettingError(sentence), at: given.origin(of: [name, "observe"]))
+    }
+}

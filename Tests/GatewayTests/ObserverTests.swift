@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import Inspection
+import Logging
+import Reactor
+import TestNodes
+import TestSupport
+import Testing
+import Wire
+
+@testable import Gateway
+@testable import Memberlist
+
+/// A gateway that observes real nodes; each test says when it looks.
+@Suite(.scoped) struct ObserverTests {
+    private struct Watcher {
+        let observer: ClusterObserver
+        let services: GatewayServices
+        let served: ServedNode
+
+        init(_ address: String) throws {
+            let given = try #require(GivenAddress(address, defaultPort: 1))
+            var looks = ObserverSettings(name: "watcher", addresses: [given])
+            looks.look.label = TestLabel.bytes
+            looks.look.timeout = .waitLimit
+            observer = try ClusterObserver(looks, logger: .silent)
+            var settings = GatewaySettings(version: "1")
+            settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
+            let parts = GatewayParts(feed: Feed())
+            services = GatewayServices(settings, source: observer, parts, logger: .silent)
+            let gateway = try Gateway.start(services)
+            TestScope.atEnd { await gateway.shutdown(grace: .zero) }
+            served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+        }
+
+        /// Looks once, and returns the list.
+        @discardableResult
+        func look() async throws -> MembersBody {
+            await observer.lookOnce(for: services)
+            return try served.ask("GET /members").decoded()
+        }
+
+        func status() throws -> StatusBody { try served.ask("GET /status").decoded() }
+    }
+
+    private func pair() async throws -> (Node, Node) {
+        let (first, second) = (try await Node.forTest("first"), try await Node.forTest("second"))
+        #expect(await second.join([first.boundAddress]).contacted == 1)
+        try await eventually { () async in first.snapshot.members.count == 2 }
+        return (first, second)
+    }
+
+    @Test func `it lists the members and their changes, and is no member`() async throws {
+        let (first, second) = try await pair()
+        let watcher = try Watcher(first.boundAddress)
+        let before = try await watcher.look()
+        #expect(before.members.map(\.name) == ["first", "second"])
+        #expect(before.complete == true && !before.members.contains(where: \.isSelf))
+        #expect(try await watcher.look().version == before.version)
+        let doctor: DoctorBody = try watcher.served.ask("GET /doctor").decoded()
+        #expect(doctor.ok && doctor.answered == 2)
+        #expect(first.snapshot.members.map(\.name) == ["first", "second"])
+
+        try await second.leave()
+        try await eventually { () async in first.snapshot.member(named: "second")?.state == .left }
+        #expect(try await watcher.look().members.map(\.state) == ["alive", "left"])
+        #expect(try watcher.served.ask("GET /history").body.contains("member-leave"))
+        #expect(try watcher.status().ok)
+        let page = try watcher.served.metrics()
+        #expect(page.value("pingd_members", ["state": "left"]) == 1)
+        #expect(page.value("memberlist_node_instances", ["node_state": "alive"]) == 1)
+        #expect(page.value("pingd_node_responding") == nil)
+    }
+
+    @Test func `without an answer the members are not known, and not gone`() async throws {
+        let node = try await Node.forTest("only")
+        let watcher = try Watcher(node.boundAddress)
+        #expect(try watcher.status().verdict == "unknown")
+        let before = try await watcher.look()
+        await node.shutdown()
+        let after = try await watcher.look()
+        #expect(after.complete == false && after.version > before.version)
+        #expect(after.members == before.members)
+        #expect(try watcher.status().verdict == "unknown")
+        for path in ["/readyz", "/sd/prometheus?port=1", "/owner?key=a"] {
+            #expect(try watcher.served.ask("GET \(path)").status == 503, "\(path)")
+        }
+        let page = try watcher.served.metrics()
+        #expect(page.value("pingd_members", ["state": "alive"]) == nil)
+        #expect(page.value("pingd_node_ready") == 0)
+    }
+
+    @Test func `a member that no table has any more is dead until it is forgotten`() async throws {
+        let (first, second) = try await pair()
+        let watcher = try Watcher(first.boundAddress)
+        try await watcher.look()
+        await second.shutdown()
+        await first.shutdown()
+        _ = try await Node.forTest("first") { $0.bindPort = first.port }
+        #expect(try await watcher.look().members.map(\.state) == ["alive", "dead"])
+        #expect(try watcher.status().findings.map(\.member) == ["second"])
+        #expect(try watcher.served.ask("POST /members/second/forget", body: []).status == 200)
+        #expect(try watcher.status().ok)
+    }
+
+    @Test func `every operation is served, or says that the gateway only observes`() async throws {
+        let watcher = try Watcher(try await Node.forTest("only").boundAddress)
+        try await watcher.look()
+        var served: Set<String> = []
+        for operation in try DescriptionTests.operations() where operation != "get /events" {
+            let parts = operation.replacing(#/{\w+}/#, with: "only").split(separator: " ")
+            let answer = try watcher.served.ask("\(parts[0].uppercased()) \(parts[1])", body: [])
+            let code = try? answer.decoded(ProblemBody.self).code
+            #expect(code != "not-found" && code != "method-not-allowed", "\(operation)")
+            if code != "only-observing" { served.insert(String(parts[1])) }
+        }
+        #expect(
+            served == [
+                "/", "/openapi.yaml", "/healthz", "/readyz", "/self", "/status", "/doctor",
+                "/metrics", "/samples", "/backup", "/history", "/owner", "/sd/prometheus",
+                "/members", "/members/only", "/members/only/forget",
+            ]
+        )
+    }
+
+    @Test func `a joined node gets the views of members without lanes, with its key`() async throws
+    {
+        var settings = NodeSettings.forTest("gateway")
+        (settings.keys, settings.lanes) = ([[UInt8](repeating: 7, count: 16)], true)
+        let station = try await Station.start(
+            settings,
+            GatewaySettings(version: "1"),
+            GatewayParts(feed: Feed())
+        )
+        for (name, lanes) in [("foreign", false), ("native", true)] {
+            let node = try await Node.forTest(name) { ($0.keys, $0.lanes) = (settings.keys, lanes) }
+            #expect(await station.node.join([node.boundAddress]).contacted == 1)
+        }
+        var envelope = GossipEnvelope()
+        envelope.label = TestLabel.bytes
+        let views = ForeignViews(try #require(station.gateway.services.node).access, envelope)
+        let round = await views.look(within: .waitLimit)
+        #expect(round.answers.map(\.member.name) == ["foreign"] && round.unasked == 0)
+        #expect(
+            try round.answers.first?.view.get().members.contains { $0.name == "foreign" } == true
+        )
+    }
+}
+
+/// Which addresses an observer asks, in clusters that are made up.
+@Suite(.scoped) struct LookCycleTests {
+    private static func address(_ number: Int) -> SocketAddress {
+        .ipv4(address: 0x0A00_0000 + UInt32(number), port: 7_946)
+    }
+
+    /// Carries out a round in which member `n` lists `tables[n]`, and returns who was asked.
+    private func round(_ cycle: inout LookCycle, _ tables: [Int: [Int]]) throws -> [Int] {
+        var asked: [Int] = []
+        cycle.beginRound(given: [Self.address(1)])
+        while case let addresses = cycle.next(8), !addresses.isEmpty {
+            for address in addresses {
+                let number = try #require((1...99).first { Self.address($0) == address })
+                asked.append(number)
+                guard let table = tables[number] else {
+                    cycle.record(.failure(.silent), from: address)
+                    continue
+                }
+                let nodes = table.map {
+                    PushNodeState(
+                        name: MemberName("m\($0)"),
+                        endpoint: Self.address($0).advertised,
+                        metadata: [],
+                        incarnation: 1,
+                        state: 0,
+                        versions: .none
+                    )
+                }
+                let view = try MemberView(
+                    PushPull(join: false, nodes: nodes),
+                    transport: .plain,
+                    at: 1
+                )
+                cycle.record(.success(view), from: address)
+            }
+        }
+        return asked
+    }
+
+    @Test func `the members of a large cluster are asked in turn`() throws {
+        let all = Array(1...40)
+        let tables = Dictionary(uniqueKeysWithValues: all.map { ($0, all) })
+        var cycle = LookCycle(heartbeatTimeout: .zero)
+        #expect(try round(&cycle, tables) == Array(1...16))
+        #expect(cycle.report.verdict == .unknown)
+        #expect(try round(&cycle, tables) + round(&cycle, tables) == Array(17...40))
+        #expect(cycle.report.verdict == .well)
+        #expect(try round(&cycle, tables) == Array(1...16))
+    }
+
+    @Test func `the cluster is still found when the given member has gone`() throws {
+        var cycle = LookCycle(heartbeatTimeout: .zero)
+        _ = try round(&cycle, [1: [1, 2], 2: [1, 2]])
+        #expect(try round(&cycle, [:]) == [1, 2] && !cycle.hasAnswer)
+        #expect(try round(&cycle, [2: [2, 3], 3: [2, 3]]) == [1, 2, 3] && cycle.hasAnswer)
+    }
+
+    @Test func `another cluster at a former member's address is forgotten`() throws {
+        var cycle = LookCycle(heartbeatTimeout: .zero)
+        #expect(try round(&cycle, [1: [1, 2], 2: [2, 9], 9: [2, 9]]) == [1, 2, 9])
+        #expect(try round(&cycle, [1: [1], 2: [2, 9], 9: [2, 9]]) == [1])
+        #expect(cycle.survey.members.map(\.member.name) == ["m1"])
+    }
+}
