@@ -6,9 +6,11 @@ import HTTPServer
 struct DiagnosisRoutes: Sendable {
     let exchange: ViewExchange
     let trials: TrialExchange
+    private let foreign: ForeignViews
     private let examination: SelfExamination
 
-    init(_ access: NodeAccess, _ parts: GatewayParts, counts: NamedCounts, version: String) {
+    init(_ access: NodeAccess, _ parts: GatewayParts, counts: NamedCounts, _ settings: GatewaySettings) {
+        foreign = ForeignViews(access, settings.envelope)
         examination = SelfExamination(
             access: access,
             history: parts.history,
@@ -18,15 +20,15 @@ struct DiagnosisRoutes: Sendable {
             recent: RecentCounts()
         )
         trials = TrialExchange(access: access)
-        exchange = ViewExchange(access: access, examination: examination, version: version)
+        exchange = ViewExchange(access: access, examination: examination, version: settings.version)
     }
 
     func add(to routes: inout Router) {
         let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
         StatusRoute(examination: examination, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
-        DoctorRoute(Doctor(examination: examination, views: exchange, trials: trials))
-            .add(to: &routes)
+        let doctor = Doctor(examination: examination, views: exchange, trials: trials, foreign: foreign)
+        DoctorRoute(doctor).add(to: &routes)
         NodesRoute(access: examination.access).add(to: &routes)
     }
 

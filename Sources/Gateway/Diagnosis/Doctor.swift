@@ -20,6 +20,7 @@ struct Doctor: Sendable {
     let examination: SelfExamination
     let views: ViewExchange
     let trials: TrialExchange
+    let foreign: ForeignViews
 
     func examine(within timeout: Duration) async throws(Problem) -> DoctorBody {
         let (start, startOfDay) = (MonotonicClock.now, WallClock.microseconds / 1_000)
@@ -30,8 +31,10 @@ struct Doctor: Sendable {
         var report = DoctorReport()
 
         async let answers = ask(before, until: start + timeout / 2)
+        async let tables = foreign.look(within: timeout / 2)
         let first = await carryOut(run.firstRound(), false, limit, until: start + timeout / 2)
         for (name, answer) in await answers { report.add(answer, of: name) }
+        report.add(await tables, known: before.roster)
         for (tester, result) in first { report.add(result, of: tester, to: &run, isSecond: false) }
         for (link, trouble) in report.troubles(with: before) {
             run.add(complaint: trouble.linkState, of: link)

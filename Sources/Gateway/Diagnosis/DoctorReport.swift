@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import Inspection
 import LinkDiagnosis
 import Memberlist
 import Reactor
+import Wire
 
 /// Collects what members answer during a run of the doctor, and makes the response of it.
 struct DoctorReport: Sendable {
     private var witnesses: [String: ViewComparison.Witness] = [:]
+    /// Members that are not pingd, with what their tables say.
+    private var foreign: [ViewComparison.Witness] = []
     /// Why members have given no view or no trials, a sentence each.
     private var silent: [String: String] = [:]
     /// Silent members that run a release without views; others can try them all the same.
@@ -21,6 +25,27 @@ struct DoctorReport: Sendable {
         case .older:
             silent[name] = "It runs an older pingd, which does not support this."
             older.insert(name)
+        }
+    }
+
+    /// Adds the tables of members that are not pingd; the trials judge those that gave no table.
+    mutating func add(_ round: ForeignViews.Round, known roster: MemberSnapshot) {
+        guard !round.answers.isEmpty else { return }
+        let known = ViewComparison.KnownMembers(roster, at: WallClock.microseconds / 1_000)
+        for answer in round.answers {
+            guard case .success(let table) = answer.view else { continue }
+            // A table does not say since when a member is dead, so a recent return is excused.
+            let dead = table.members.filter { !$0.isLiving }.map(\.name.text)
+                .filter { known.living.contains($0) && !known.unsettled.contains($0) }
+            var view = ClusterView(members: table.members.filter(\.isLiving).map(\.name.text))
+            view.troubles = dead.prefix(ClusterView.describedTroubles).map {
+                MemberTrouble(name: $0, address: "", state: .dead, since: table.at)
+            }
+            let difference = ViewComparison.Difference(view, of: answer.member.name, known)
+            view.members = nil
+            foreign.append(
+                .init(name: answer.member.name, view: view, difference: difference, isPingd: false)
+            )
         }
     }
 
@@ -43,7 +68,10 @@ struct DoctorReport: Sendable {
     }
 
     /// Ignores a member that has left during the run.
-    mutating func excuse(_ name: String) { (witnesses[name], silent[name]) = (nil, nil) }
+    mutating func excuse(_ name: String) {
+        (witnesses[name], silent[name]) = (nil, nil)
+        foreign.removeAll { $0.name == name }
+    }
 
     /// What this node and the members that have answered know from their ordinary traffic.
     func troubles(with own: SelfExamination.Result) -> [Link: MemberTrouble] {
@@ -68,7 +96,7 @@ struct DoctorReport: Sendable {
         let comparison = ViewComparison(
             asker: own.report.name,
             witnesses: [.init(name: own.report.name, view: view)]
-                + witnesses.values.sorted { $0.name < $1.name }
+                + witnesses.values.sorted { $0.name < $1.name } + foreign
         )
         let words = FaultReport(
             roster: own.roster,

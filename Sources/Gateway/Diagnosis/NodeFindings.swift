@@ -37,8 +37,9 @@ enum NodeFindings {
     }
 
     private static func joining(_ node: NodeFigures) -> [FindingBody] {
-        guard let readiness = node.readiness, !readiness.isReady, !readiness.isLeaving,
-            node.uptime > joinTime
+        // A node that takes itself for the first is ready, but not well if others reject it.
+        guard let readiness = node.readiness, !readiness.isLeaving, node.uptime > joinTime,
+            !readiness.isReady || readiness.isIncompatible && !readiness.hasJoined
         else { return node.knowsMembers ? [] : [searching(node)] }
         let reasons = readiness.joinFailures.map { "\($0)." }
         let summary =

@@ -17,6 +17,8 @@ struct ViewComparison: Sendable {
         var clockOffset: Int64 = 0
         /// The greatest error of `clockOffset`.
         var clockError: Int64 = 0
+        /// Other programs tell only their members, and neither a clock nor a version.
+        var isPingd: Bool = true
     }
 
     /// The name of the node that asks.
@@ -192,6 +194,7 @@ extension ViewComparison {
 
     /// Members whose clock is not that of most.
     private var clocks: [FindingBody] {
+        let witnesses = witnesses.filter(\.isPingd)
         let offsets = witnesses.map(\.clockOffset).sorted()
         guard offsets.count > 1 else { return [] }
         let middle = offsets[(offsets.count - 1) / 2]
@@ -224,7 +227,7 @@ extension ViewComparison {
 
     /// Different versions of pingd work together; this tells that an upgrade is not complete.
     private var versions: [FindingBody] {
-        let versions = Dictionary(grouping: witnesses, by: \.view.version)
+        let versions = Dictionary(grouping: witnesses.filter(\.isPingd), by: \.view.version)
             .sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
         guard versions.count > 1 else { return [] }
         return [

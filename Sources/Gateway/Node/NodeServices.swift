@@ -75,7 +75,7 @@ final class NodeServices: Sendable {
             admission: admission,
             version: settings.version
         )
-        diagnosis = DiagnosisRoutes(access, parts, counts: counts, version: settings.version)
+        diagnosis = DiagnosisRoutes(access, parts, counts: counts, settings)
     }
 
     func add(to routes: inout Router) {

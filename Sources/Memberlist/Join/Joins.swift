@@ -232,7 +232,12 @@ final class Joins {
             )
         }
         let reasons = report.failures.map { "\($0.address): \($0.reason)" }
-        node.readiness.joinFailures = Array(reasons.prefix(Self.shownFailures))
+        // That one address leads to this node explains nothing, if there are others.
+        let others = report.failures.filter { attempt.obstacles[$0.address] != [.thisNode] }
+        node.readiness.joinFailures = others.prefix(Self.shownFailures).map {
+            "\($0.address): \($0.reason)"
+        }
+        node.readiness.isIncompatible = attempt.obstacles.values.joined().contains(.incompatible)
         // At the longest pause the line would fill the log with one repetition a minute.
         node.logger.log(
             level: pause < Self.longestPause ? .info : .debug,
@@ -255,7 +260,7 @@ final class Joins {
     private func isFirst(after attempt: JoinAttempt) -> Bool {
         let met = Set(node.settings.join.flatMap { attempt.obstacles[$0] ?? [] })
         return met.contains(.thisNode) && !met.contains(.refused)
-            && (formerMembers.isEmpty || !met.contains(.unknown))
+            && (formerMembers.isEmpty || met.isDisjoint(with: [.unknown, .incompatible]))
     }
 
     /// Asks the members from before a restart whether they live, and joins those that do.

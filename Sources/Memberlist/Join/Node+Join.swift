@@ -105,12 +105,15 @@ enum JoinObstacle {
     case unknown
     /// A node is there, and does not accept this one.
     case refused
+    /// A program is there with another key, label or protocol.
+    case incompatible
 
     init(_ failure: StreamFailure) {
         self =
             switch failure {
             case .dial(.connectionRefused): .vacant
             case .notAccepted: .refused
+            case .mergeRefused, .malformed, .closedBeforeReply, .refused: .incompatible
             default: .unknown
             }
     }

@@ -265,6 +265,8 @@ extension Node {
         /// Why the last attempt to join failed, for some addresses of the join list, as `ADDRESS:
         /// REASON` without a full stop.
         package internal(set) var joinFailures: [String] = []
+        /// Whether a program with another key, label or protocol answered the last attempt.
+        package internal(set) var isIncompatible = false
         /// Whether the node still waits for some addresses of its join list to answer.
         package internal(set) var isDialling = false
         /// Whether a member has refused the node in the last attempt to join.

@@ -34,6 +34,14 @@ import Testing
                 figures.readiness?.joinFailures = ["10.0.0.1:7946: connection refused"]
             }
         ),
+        (
+            "not-joined",
+            { figures in
+                figures.readiness = .init(wantsToJoin: true, hasJoined: false, isLeaving: false)
+                figures.readiness?.isFirst = true
+                figures.readiness?.isIncompatible = true
+            }
+        ),
         ("self-impaired", { $0.growth.counts.values["pauses"] = 2 }),
         ("address-lost", { $0.lostAddress = "10.0.0.1" }),
         ("self-impaired", { $0.healthScore = 3 }),
