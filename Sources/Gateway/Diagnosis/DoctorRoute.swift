@@ -26,18 +26,11 @@ final class DoctorRoute: Sendable {
     }
 
     private func examine(_ request: Request) throws(Problem) -> Handling {
-        try request.query.allow("timeout", "links")
-        var timeout = Duration.seconds(5)
-        if let text = try request.query.single("timeout") {
-            timeout = try SendRequest.timeout(text)
-        }
-        guard let showsLinks = Bool(try request.query.single("links") ?? "false") else {
-            throw .invalidRequest(field: "links", reason: "links must be true or false.")
-        }
-        let deadline = Deadline(timeout + Self.ownTimeout, or: .nodeNotReached, cancelsWork: true)
-        return .task(deadline) { [self, timeout] () async throws(Problem) in
-            var body = try await run(within: timeout).value.get()
-            if !showsLinks { body.links = nil }
+        let query = try DoctorQuery(request)
+        let deadline = Deadline(query.timeout + Self.ownTimeout, or: .nodeNotReached, cancelsWork: true)
+        return .task(deadline) { [self] () async throws(Problem) in
+            var body = try await run(within: query.timeout).value.get()
+            if !query.showsLinks { body.links = nil }
             return Response(json: body, capacity: 2_048)
         }
     }
@@ -61,5 +54,20 @@ final class DoctorRoute: Sendable {
             running = (task, end)
             return task
         }
+    }
+}
+
+/// The parameters of `GET /doctor`.
+struct DoctorQuery: Sendable {
+    let timeout: Duration
+    let showsLinks: Bool
+
+    init(_ request: Request) throws(Problem) {
+        try request.query.allow("timeout", "links")
+        timeout = try SendRequest.timeout(request.query.single("timeout") ?? "5s")
+        guard let showsLinks = Bool(try request.query.single("links") ?? "false") else {
+            throw .invalidRequest(field: "links", reason: "links must be true or false.")
+        }
+        self.showsLinks = showsLinks
     }
 }

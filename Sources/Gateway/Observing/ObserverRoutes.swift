@@ -130,7 +130,7 @@ struct ObserverRoutes: Sendable {
 
     /// Reports the latest round, so that clients cannot multiply the load on the members.
     private func doctor(_ request: Request) throws(Problem) -> Response {
-        _ = try request.query.timeout(standard: .seconds(5))
+        _ = try DoctorQuery(request)
         let round: ClusterObserver.Round? = observer.latestRound
         let found: ObserverDiagnosis = diagnosis(of: round, roster.soFar)
         let body = DoctorBody(
