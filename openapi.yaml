@@ -775,6 +775,131 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /send/batch:
+    post:
+      operationId: sendBatch
+      summary: Send many messages in one request
+      description: |
+        Each line of the body is a JSON body of `POST /send`. Empty lines, CRLF and a byte-order
+        mark are allowed. Each recipient gets its reliable messages in the order of their lines.
+
+        **All lines are checked before any is sent.** If one is refused, nothing is sent, and `line`
+        in the problem has its number. `wait`, `timeout` and `durable` hold for all lines, so a line
+        may not set another value.
+
+        **The response** counts copies, one for each recipient of each line. `results` has only
+        those that did not come as far as asked. A slow recipient delays the response; copies that
+        have not left when the `timeout` ends fail with `timed-out`.
+
+        **`durable`** stores all lines in one commit. If the outbox is full, the request waits for
+        room until its `timeout`. **`Idempotency-Key`** works as in `POST /send`.
+      tags: [messages]
+      parameters:
+        - name: wait
+          in: query
+          description: How far each copy must come before the response; by default `sent`.
+          schema: { type: string, enum: [sent, delivered] }
+        - name: timeout
+          in: query
+          description: The longest time until the response.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+        - name: durable
+          in: query
+          description: Keep each message until its recipients have it.
+          schema: { type: boolean }
+        - name: ttl
+          in: query
+          description: How long to keep the durable messages whose line has no `ttl`.
+          schema: { $ref: '#/components/schemas/SendLifetime' }
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        description: >-
+          Lines of JSON, with the type `application/x-ndjson`. Generated clients do not know that
+          type, so `application/octet-stream` means the same. At most 1 MiB, or the value of
+          `--http-max-body`, and 100,000 copies. A body without lines is a batch of no messages.
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+            example: |
+              {"to":"node2","text":"first"}
+              {"to":"node2","json":{"job":17}}
+      responses:
+        '200':
+          description: Every copy came as far as asked or failed, and not all failed.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/BatchResult' }
+              example: { messages: 2, sent: 2, delivered: 2, failed: 0, pending: 0, results: [] }
+        '202':
+          description: Copies are in progress or stored for later; `pending` counts them.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/BatchResult' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404':
+          description: >-
+            `unknown-member`: this node does not know a recipient. Nothing was sent.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '409':
+          description: >-
+            `member-not-alive`, `idempotency-key-in-flight`, `idempotency-key-interrupted` or
+            `no-journal`, as in `POST /send`.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '413':
+          description: >-
+            `batch-too-large`: the batch makes too many copies, or needs too many lookups of owners
+            and nearest members. `payload-too-large` or `body-too-large`, as in `POST /send`.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '415':
+          description: >-
+            `unsupported-media-type` or `unsupported-content-coding`.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '422':
+          description: >-
+            `idempotency-key-reused`: the key belongs to a different request.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '429':
+          description: >-
+            `overloaded`: too many batches are waiting.
+          headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '502':
+          description: >-
+            `delivery-failed`: no copy could be sent. `results` has the reason for each.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '503':
+          description: >-
+            `node-stopped`, `node-unresponsive`, `server-busy`, `shutting-down`, `no-live-member` or
+            `members-not-known`, as in `POST /send`.
+          headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '507':
+          description: >-
+            `outbox-full`: the outbox had no room for the batch within the `timeout`.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /send/{id}:
     get:
       operationId: getReceipt
@@ -3573,6 +3698,7 @@ components:
       type: object
       required: [to, status, via, bytes, ms]
       properties:
+        line: { type: integer, minimum: 1, description: 'In a batch, the number of the line.' }
         to: { type: string, description: The recipient's name. }
         status:
           type: string
@@ -3630,6 +3756,35 @@ components:
           description: Copies that have not yet come as far as `wait` asks.
         results:
           type: array
+          items: { $ref: '#/components/schemas/RecipientResult' }
+    BatchResult:
+      type: object
+      required: [messages, sent, delivered, failed, pending, results]
+      properties:
+        id:
+          type: string
+          description: >-
+            Only of a durable batch. With a dot and the number of a line, it is the id of that
+            message for `GET /send/{id}`.
+        messages: { type: integer, minimum: 0, description: Lines that are not empty. }
+        sent:
+          type: integer
+          minimum: 0
+          description: Copies that were sent, including delivered ones.
+        delivered:
+          type: integer
+          minimum: 0
+          description: Copies that their recipient has stored.
+        failed: { type: integer, minimum: 0 }
+        pending:
+          type: integer
+          minimum: 0
+          description: Copies that have not yet come as far as `wait` asks, or wait in the outbox.
+        results:
+          type: array
+          description: >-
+            The failed and pending copies, in the order of their lines. Empty for a durable batch
+            without `wait`, which is as far as asked when it is stored.
           items: { $ref: '#/components/schemas/RecipientResult' }
     Call:
       type: object
@@ -4120,8 +4275,8 @@ components:
           description: The other members that are alive or suspect.
     MessageID:
       type: string
-      description: A ULID.
-      pattern: '^[0-7][0-9A-HJKMNP-TV-Z]{25}$'
+      description: A ULID. In a durable batch, a dot and the number of the line follow.
+      pattern: '^[0-7][0-9A-HJKMNP-TV-Z]{25}(\.[0-9]+)?$'
     ClusterStatus:
       type: object
       required: [ok, at, node, counts, findings]
@@ -4487,6 +4642,7 @@ components:
             - application-failed
             - bad-request
             - bad-upstream-answer
+            - batch-too-large
             - body-too-large
             - broken-answer
             - busy
@@ -4563,6 +4719,7 @@ components:
             True if you can repeat the same request later and nothing is done twice: nothing was
             done, or the method is idempotent.
         field: { type: string, description: The field or parameter that is invalid. }
+        line: { type: integer, minimum: 1, description: The line of a batch that is refused. }
         limit:
           type: integer
           format: int64

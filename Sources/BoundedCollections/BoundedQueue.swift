@@ -44,6 +44,12 @@ package struct BoundedQueue<Element: Sized> {
         }
         return last
     }
+
+    /// Changes an element, but not its size.
+    @inlinable
+    package mutating func update(at index: Int, _ change: (inout Element) -> Void) {
+        change(&storage[index])
+    }
 }
 
 extension BoundedQueue: Equatable where Element: Equatable {}

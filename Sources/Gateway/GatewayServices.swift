@@ -74,8 +74,8 @@ package final class GatewayServices: NodeDelegate {
     /// Begins the work in the background, now that the API listens.
     func start(on server: Server) {
         self.server.set(server)
-        parts.feed.listen(at: server.boundAddress) { [consumers = node?.consumers] message in
-            consumers?.wake(isPing: message.isPing)
+        parts.feed.listen(at: server.boundAddress) { [consumers = node?.consumers] arePings in
+            consumers?.wake(isPing: arePings)
         }
         roster.start(
             whenDead: { [feed = parts.feed, logger] member in
@@ -102,6 +102,7 @@ package final class GatewayServices: NodeDelegate {
     package var nextSerfEventTime: UInt64? { parts.feed.userEvents.marks.nextSerfTime }
     package var pingPong: PingPongSettings? { parts.pingPong }
     package var acknowledgesMessages: Bool { parts.feed.acknowledgesMessages }
+    package var hasRoomForMessages: Bool { parts.feed.hasRoomForMessages }
 
     package func storedPosition(of peer: String) -> LanePosition? { parts.feed.accepted(of: peer) }
 
@@ -115,6 +116,8 @@ package final class GatewayServices: NodeDelegate {
         if case .serf(let output) = event { node?.answer(output) }
         parts.feed.hear(event)
     }
+
+    package func receive(together arrivals: LaneArrivals) { parts.feed.take(arrivals) }
 
     package func didPublish() {
         roster.nodeHasPublished()

@@ -17,6 +17,8 @@ package struct ProblemBody: APIBody {
     package var retryable: Bool
     /// The member of the body, or the parameter, that was refused.
     package var field: String?
+    /// In a batch: the number of the line that was refused, from 1.
+    package var line: Int?
     /// The limit that was exceeded, in bytes.
     package var limit: Int?
     /// With `metadata-too-large`: how many bytes the metadata would have had.
@@ -50,6 +52,7 @@ package struct ProblemBody: APIBody {
         json.member("code", code)
         json.member("retryable", retryable)
         json.member("field", field)
+        json.member("line", line)
         json.member("limit", limit)
         json.member("bytes", bytes)
         json.member("left", left)

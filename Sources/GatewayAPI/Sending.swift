@@ -46,8 +46,42 @@ package struct SendResultBody: APIBody {
     }
 }
 
+/// The answer to `POST /send/batch`; it counts copies as `SendResultBody` does.
+package struct BatchResultBody: APIBody {
+    /// Of a durable batch; the id of each message is this, a dot, and the number of its line.
+    package var id: String?
+    /// Lines that are not empty.
+    package var messages: Int
+    package var sent: Int = 0
+    package var delivered: Int = 0
+    package var failed: Int = 0
+    package var pending: Int = 0
+    /// The copies that have not come as far as the request asked, in the order of their lines.
+    package var results: [RecipientResultBody] = []
+
+    package init(id: String? = nil, messages: Int) {
+        self.id = id
+        self.messages = messages
+    }
+
+    /// Written by hand for speed: it may have a result for each of 100,000 copies.
+    package func write(to json: inout JSONWriter) {
+        json.openObject()
+        json.member("id", id)
+        json.member("messages", messages)
+        json.member("sent", sent)
+        json.member("delivered", delivered)
+        json.member("failed", failed)
+        json.member("pending", pending)
+        json.member("results", results)
+        json.closeObject()
+    }
+}
+
 /// The status of one recipient's copy of a message.
 package struct RecipientResultBody: APIBody {
+    /// In a batch: the number of the message's line, from 1.
+    package var line: Int?
     /// The recipient's name.
     package var to: String
     /// One of `queued`, `sent`, `delivered` and `failed`.
@@ -93,6 +127,7 @@ package struct RecipientResultBody: APIBody {
     /// Written by hand for speed: each copy of a message has one.
     package func write(to json: inout JSONWriter) {
         json.openObject()
+        json.member("line", line)
         json.member("to", to)
         json.member("status", status)
         json.member("via", via)

@@ -8,24 +8,31 @@ package enum Base64 {
     private static let padding = UInt8(ascii: "=")
 
     package static func encode(_ bytes: [UInt8]) -> String {
-        let count = (bytes.count + 2) / 3 * 4
+        let count = length(of: bytes.count)
         return String(unsafeUninitializedCapacity: count) { text in
-            var place = 0
-            var index = 0
-            while index < bytes.count {
-                let left = min(3, bytes.count - index)
-                var bits: UInt32 = 0
-                for offset in 0..<3 {
-                    bits = bits << 8 | (offset < left ? UInt32(bytes[index + offset]) : 0)
-                }
-                for digit in 0..<4 {
-                    let value = Int(bits >> UInt32(18 - 6 * digit) & 63)
-                    text[place + digit] = digit <= left ? alphabet[value] : padding
-                }
-                index += 3
-                place += 4
-            }
+            encode(bytes, into: text)
             return count
+        }
+    }
+
+    /// The length of the text for this many bytes.
+    static func length(of bytes: Int) -> Int { (bytes + 2) / 3 * 4 }
+
+    /// Writes the text to the beginning of a buffer that has room for it.
+    static func encode(_ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>) {
+        let alphabet = alphabet
+        var (place, index) = (0, 0)
+        while index < bytes.count {
+            let left = bytes.count - index
+            let first = Int(bytes[index])
+            let second = left > 1 ? Int(bytes[index + 1]) : 0
+            let third = left > 2 ? Int(bytes[index + 2]) : 0
+            text[place] = alphabet[first >> 2]
+            text[place + 1] = alphabet[(first & 3) << 4 | second >> 4]
+            text[place + 2] = left > 1 ? alphabet[(second & 15) << 2 | third >> 6] : padding
+            text[place + 3] = left > 2 ? alphabet[third & 63] : padding
+            index += 3
+            place += 4
         }
     }
 

@@ -112,14 +112,15 @@ package struct JSONWriter {
     }
 
     private mutating func appendDigits(_ value: UInt64) {
-        var (divisor, rest): (UInt64, UInt64) = (1, value)
-        while rest >= 10 {
-            rest /= 10
-            divisor *= 10
-        }
-        while divisor > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: value / divisor % 10))
-            divisor /= 10
+        guard value >= 10 else { return bytes.append(UInt8(ascii: "0") + UInt8(value)) }
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+            var (start, rest) = (20, value)
+            while rest > 0 {
+                start -= 1
+                digits[start] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
+                rest /= 10
+            }
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[start..<20]))
         }
     }
 }
@@ -130,6 +131,31 @@ extension JSONWriter {
         guard let value else { return }
         key(name)
         string(value)
+    }
+
+    /// Writes bytes as a string, or nothing if they are not UTF-8.
+    package mutating func member(_ name: StaticString, ifUTF8 text: [UInt8]) {
+        guard text.allSatisfy({ $0 >= 0x20 && $0 < 0x7F && $0 != 0x22 && $0 != 0x5C }) else {
+            return member(name, String(validating: text, as: UTF8.self))
+        }
+        text.withUnsafeBufferPointer { member(name, plain: $0) }
+    }
+
+    package mutating func member(_ name: StaticString, inBase64 data: [UInt8]) {
+        let count = Base64.length(of: data.count)
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: count) { text in
+            Base64.encode(data, into: text)
+            member(name, plain: UnsafeBufferPointer(rebasing: text[..<count]))
+        }
+    }
+
+    /// Writes a string that needs no escapes.
+    private mutating func member(_ name: StaticString, plain text: UnsafeBufferPointer<UInt8>) {
+        key(name)
+        bytes.append(UInt8(ascii: "\""))
+        bytes.append(contentsOf: text)
+        bytes.append(UInt8(ascii: "\""))
+        commaDue = true
     }
 
     package mutating func member(_ name: StaticString, _ values: [String]?) {

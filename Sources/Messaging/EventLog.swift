@@ -11,10 +11,21 @@ import DequeModule
 package struct EventLog: Equatable, Sendable {
     private struct Entry: Equatable, Sendable, Sized {
         let types: EventTypes
-        let frame: [UInt8]
-
-        var size: Int { frame.count }
+        var content: Content
+        let size: Int
     }
+
+    private enum Content: Equatable, Sendable {
+        case frame([UInt8])
+        /// A received message that no reader has asked for. Can go to frame.
+        case message(InboxPage.Entry)
+    }
+
+    /// The largest payload of a message that is rendered only when it is read.
+    ///
+    /// Rendering costs more than all else that a node does for a small message. The size of such an
+    /// event is an estimate, which is too low for a text of control characters.
+    package static let deferredPayloadBytes: Int = 256
 
     /// The result of a read.
     package enum Reading: Equatable, Sendable {
@@ -39,7 +50,7 @@ package struct EventLog: Equatable, Sendable {
     }
 
     package var count: Int { entries.elements.count }
-    /// Bytes of all frames.
+    /// Bytes of all frames, about.
     package var bytes: Int { entries.bytes }
     /// The number of the next event.
     package var next: UInt64 { oldest + UInt64(count) }
@@ -53,7 +64,14 @@ package struct EventLog: Equatable, Sendable {
     package mutating func append(_ type: EventType, frame: [UInt8]) {
         // A gap in the log stands for user events that never came, so their readers get it.
         let types = type == .gap ? [EventTypes(.gap), EventTypes(.userEvent)] : EventTypes(type)
-        entries.append(Entry(types: types, frame: frame))
+        entries.append(Entry(types: types, content: .frame(frame), size: frame.count))
+    }
+
+    /// Appends the event of a small message; the first reader renders it.
+    package mutating func append(_ entry: InboxPage.Entry) {
+        let types = EventTypes(EventType(entry.message))
+        let size = 192 + (entry.message.sender?.utf8.count ?? 0) + 3 * entry.message.payload.count
+        entries.append(Entry(types: types, content: .message(entry), size: size))
     }
 
     /// Returns the place of a new reader.
@@ -78,11 +96,14 @@ package struct EventLog: Equatable, Sendable {
     }
 
     /// Appends the next events of these types to `content`, until that has grown by `room` bytes.
-    package func read(
+    ///
+    /// `render` returns the frame of a message, given the number of its event.
+    package mutating func read(
         from place: inout UInt64,
         _ types: EventTypes,
         into content: inout [UInt8],
-        room: Int
+        room: Int,
+        render: (InboxPage.Entry, _ id: UInt64) -> [UInt8]
     ) -> Reading {
         guard place >= oldest - 1 else {
             let missing = place + 1...oldest - 1
@@ -91,9 +112,16 @@ package struct EventLog: Equatable, Sendable {
         let limit = content.count + room
         var offset = Int(min(place - (oldest - 1), UInt64(count)))
         while offset < count, content.count < limit {
+            defer { offset += 1 }
             let entry = entries.elements[offset]
-            offset += 1
-            if !entry.types.isDisjoint(with: types) { content.append(contentsOf: entry.frame) }
+            guard !entry.types.isDisjoint(with: types) else { continue }
+            switch entry.content {
+            case .frame(let frame): content.append(contentsOf: frame)
+            case .message(let message):
+                let frame = render(message, oldest + UInt64(offset))
+                entries.update(at: offset) { $0.content = .frame(frame) }
+                content.append(contentsOf: frame)
+            }
         }
         place = oldest - 1 + UInt64(offset)
         return offset < count ? .more : .caughtUp
@@ -144,8 +172,14 @@ package struct EventTypes: OptionSet, Hashable, Sendable {
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
     package init(_ type: EventType) {
-        let index = EventType.allCases.firstIndex(of: type) ?? 0
-        rawValue = 1 << UInt16(index)
+        // Each received message needs this, and searching compares the names.
+        if case .message = type { rawValue = Self.message } else { rawValue = Self.bit(of: type) }
+    }
+
+    private static let message: UInt16 = bit(of: .message)
+
+    private static func bit(of type: EventType) -> UInt16 {
+        1 << UInt16(EventType.allCases.firstIndex(of: type) ?? 0)
     }
 
     package static let all = EventTypes(rawValue: 1 << UInt16(EventType.allCases.count) - 1)

@@ -108,10 +108,13 @@ package struct PingPongMessage: Equatable, Sendable {
     /// name counts. `null` changes nothing, and a missing field is empty or zero. Returns `nil`
     /// unless the payload is a JSON object with at least one of the two names.
     package init?(payload: [UInt8]) {
-        guard payload.count <= Self.maximumPayloadBytes,
-            let message = try? Self.read(payload)
-        else { return nil }
+        guard Self.mayBe(payload), let message = try? Self.read(payload) else { return nil }
         self = message
+    }
+
+    /// Whether the payload is small enough, and begins like an object; that needs no parsing.
+    package static func mayBe(_ payload: [UInt8]) -> Bool {
+        payload.count <= maximumPayloadBytes && payload.first { $0 > 0x20 } == UInt8(ascii: "{")
     }
 
     private static func read(_ payload: [UInt8]) throws(JSONError) -> Self? {

@@ -20,6 +20,8 @@ final class ScriptedNode: ClusterNode {
         /// `nil`: the node never answers.
         var broadcastAnswer: Result<Int, BroadcastError>? = .success(2)
         var broadcasts: [[UInt8]] = []
+        var batchAnswer: Result<BatchResult, BatchError> = .success(BatchResult())
+        var batches: [BatchOrder] = []
         /// What calls come to.
         var call: @Sendable (CallOrder, @escaping CallListener) -> CallHandle = { _, listener in
             listener(.ended(.notCapable))
@@ -78,6 +80,13 @@ final class ScriptedNode: ClusterNode {
             return script.answer(order)
         }
         if let answer { completion(answer) }
+    }
+
+    func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError> {
+        script.withLock { script in
+            script.batches.append(order)
+            return script.batchAnswer
+        }
     }
 
     func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<

@@ -46,6 +46,22 @@ extension RealPrograms {
             }
         }
 
+        @Test func `a batch arrives at a Go node in its order`() throws {
+            try Self.pair { swift, go in
+                let body = (0..<100).map { #"{"text":"\#($0)"}"# }.joined(separator: "\n")
+                let answer = try swift.ask("POST /send/batch?timeout=60s", fields: [], body: body)
+                #expect(answer.status == 200 && answer.body.contains(#""sent":100,"#))
+                var texts: [String] = []
+                try go.event("100 messages") { event in
+                    if event.event == "msg", let data = event.data {
+                        texts.append(String(decoding: data, as: UTF8.self))
+                    }
+                    return texts.count == 100
+                }
+                #expect(texts == (0..<100).map(String.init))
+            }
+        }
+
         @Test func `a stream given as base64 arrives at a Go node whole`() throws {
             try Self.pair { swift, go in
                 let bytes = Self.noise(700 * 1_024)

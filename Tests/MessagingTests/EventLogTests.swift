@@ -30,7 +30,8 @@ import Testing
         room: Int = 1_000
     ) -> (String, EventLog.Reading) {
         var content: [UInt8] = []
-        let reading = log.read(from: &place, types, into: &content, room: room)
+        var log = log
+        let reading = log.read(from: &place, types, into: &content, room: room) { _, _ in [] }
         return (String(decoding: content, as: UTF8.self), reading)
     }
 
@@ -44,6 +45,27 @@ import Testing
         #expect(read(log, from: &place) == ("x", .caughtUp))
         #expect(read(log, from: &place) == ("", .caughtUp))
         #expect(place == 103)
+    }
+
+    @Test func `a message is rendered once, and only for a reader that wants it`() {
+        var log = log(letters(1))
+        let message = InboxMessage(
+            receivedAtUnixMilliseconds: 0,
+            sender: nil,
+            carrier: .lane,
+            payload: [0x6D]
+        )
+        log.append(InboxPage.Entry(sequence: 7, message: message))
+        var rendered: [UInt64] = []
+        for (types, expected) in [(EventTypes(.ping), ""), (.all, "am"), (.all, "am")] {
+            var (place, content): (UInt64, [UInt8]) = (99, [])
+            _ = log.read(from: &place, types, into: &content, room: 100) { entry, id in
+                rendered.append(id)
+                return entry.message.payload
+            }
+            #expect(content == Array(expected.utf8))
+        }
+        #expect(rendered == [101])
     }
 
     @Test func `a reader of an empty log waits`() {

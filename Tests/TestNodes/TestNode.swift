@@ -53,7 +53,7 @@ package struct TestDelegate: NodeDelegate {
     package let formerMembers: [(name: String, address: String)]
     package let nextSerfEventTime: UInt64?
     package let pingPong: PingPongSettings? = nil
-    package let acknowledgesMessages = false
+    package let acknowledgesMessages: Bool
     private let calls: CallMethod?
     private let activities: @Sendable (NodeActivity) -> Void
     private let events: @Sendable (NodeEvent) -> Void
@@ -61,12 +61,14 @@ package struct TestDelegate: NodeDelegate {
     package init(
         formerMembers: [(name: String, address: String)] = [],
         nextSerfEventTime: UInt64? = nil,
+        acknowledgesMessages: Bool = false,
         calls: CallMethod? = nil,
         activities: @escaping @Sendable (NodeActivity) -> Void = { _ in },
         events: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) {
         self.formerMembers = formerMembers
         self.nextSerfEventTime = nextSerfEventTime
+        self.acknowledgesMessages = acknowledgesMessages
         self.calls = calls
         self.activities = activities
         self.events = events

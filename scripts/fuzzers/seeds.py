@@ -293,6 +293,11 @@ def filters():
             yield f"{expression}\0{value}".encode()
 
 
+def json_lines():
+    yield b'\xef\xbb\xbf{"text":"a"}\r\n\r\n \t\n{"text":"b"}'
+    yield b'\n\n{}\n'
+
+
 def globs():
     """A name, and a pattern in each further line."""
     yield b"web-12\ndb-*\nweb-??"
@@ -323,7 +328,7 @@ def states():
 TARGETS = {
     "packet": packet, "stream": stream, "msgpack": msgpack, "lzw": lzw, "decrypt": decrypt,
     "http": http, "response": response, "request": request,
-    "chunked": chunked, "target": target, "json": json_texts,
+    "chunked": chunked, "target": target, "json": json_texts, "lines": json_lines,
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "snappy": snappy, "answer": answers, "state": states,
 }

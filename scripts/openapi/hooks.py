@@ -5,6 +5,7 @@ They only keep requests that break such a rule from being called valid; requests
 be wrong are sent as they are, unless what is wrong about them does not survive being written.
 """
 
+import base64
 import json
 import os
 import re
@@ -177,6 +178,11 @@ def before_call(context, case, kwargs):
         # Not changed in place: cases may share a body.
         peer = os.environ["PINGD_PEER"]
         case.body = {**case.body, "timeout": "10s", "addresses": [peer]}
+    # The description has no words for the lines of a batch, which hold what POST /send takes.
+    if case.path == "/send/batch":
+        text = base64.b64encode(b"." + repr(case.body).encode()[:1000]).decode()
+        case.body = f'{{"to":"node1","base64":"{text}"}}\r\n\n{{"to":"node1","json":1}}'.encode()
+        keep_lifetime_with_durable(case.query or {}, "true")
     if case.path not in ("/send", "/broadcast"):
         return
     if case.media_type == "application/octet-stream":

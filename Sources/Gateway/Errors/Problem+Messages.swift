@@ -77,11 +77,51 @@ extension Problem {
         ).with(\.id, id).with(\.results, results)
     }
 
+    /// No copy of a batch could be sent.
+    static func batchFailed(_ results: [RecipientResultBody], hasArrivedNowhere: Bool) -> Problem {
+        let first = results.first.map { "; to \($0.to): \($0.error ?? "it failed")" } ?? ""
+        return Problem(
+            .badGateway,
+            "delivery-failed",
+            "No message of the batch could be sent\(first).",
+            retry: hasArrivedNowhere ? .possible : .useless
+        ).with(\.results, results)
+    }
+
+    static let tooManyCopies: Problem = batchTooLarge(
+        "makes more than \(BatchOrder.copyLimit) copies, one for each recipient of each line"
+    )
+
+    static let tooManyLookups: Problem = batchTooLarge(
+        "has too many lines with owner, near or meta for a cluster of this size"
+    )
+
+    static func tooLargeForJournal(limit: Int) -> Problem {
+        batchTooLarge("has copies of more than \(limit) bytes together").with(\.limit, limit)
+    }
+
+    private static func batchTooLarge(_ reason: String) -> Problem {
+        Problem(.contentTooLarge, "batch-too-large", "The batch \(reason); send smaller batches.")
+    }
+
     /// This node sent no message with that id, or has forgotten it.
     static func noSuchMessage(_ id: String) -> Problem {
         let detail =
             "No message with the id \"\(id)\" is known; the node remembers only the newest."
         return Problem(.notFound, "unknown-message", detail)
+    }
+}
+
+extension Roster {
+    /// Why the node has sent nothing; the roster also knows members that its table lacks.
+    func problem(of error: SendError) -> Problem {
+        guard case .unknownMembers(let names) = error else { return .send(error) }
+        return problem(withMissing: names)
+    }
+
+    /// Why nothing was stored for these names, which the journal does not know either.
+    func problem(withUnknown names: [String]) -> Problem {
+        isComplete ? .unknownMembers(names) : .membersNotKnown
     }
 }
 

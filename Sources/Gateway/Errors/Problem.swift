@@ -47,6 +47,13 @@ struct Problem: Error, Equatable, Sendable {
         return problem
     }
 
+    /// The same problem of one line of a batch, which its sentence names.
+    func inLine(_ number: Int) -> Problem {
+        var problem = with(\.line, number)
+        problem.body.detail = "Line \(number): \(body.detail)"
+        return problem
+    }
+
     /// The response, `application/problem+json` (RFC 9457).
     var response: Response {
         var json = JSONWriter()

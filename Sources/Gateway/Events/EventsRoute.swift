@@ -95,6 +95,12 @@ enum EventFrame {
         return frame
     }
 
+    static func event(_ type: EventType, id: UInt64, _ message: MessageBody) -> [UInt8] {
+        var json = JSONWriter(capacity: 160 + 2 * (message.base64?.utf8.count ?? 0))
+        message.write(to: &json)
+        return event(type, id: id, data: json.bytes)
+    }
+
     static func gap(_ gap: EventGap) -> [UInt8] {
         let body = GapBody(
             reason: gap.reason.rawValue,

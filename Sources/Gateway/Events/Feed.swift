@@ -27,7 +27,7 @@ package final class Feed: Sendable {
         var repeated: UInt64 = 0
         /// Where the gateway of this node listens; `nil` until it does.
         var address: String?
-        var hook: (@Sendable (InboxMessage) -> Void)?
+        var hook: (@Sendable (_ arePings: Bool) -> Void)?
 
         init(_ limits: FeedLimits, inbox: Inbox, log: UInt64) {
             self.inbox = inbox
@@ -37,6 +37,18 @@ package final class Feed: Sendable {
         /// Appends an event to the log; `data` is JSON.
         mutating func append(_ type: EventType, _ data: [UInt8]) {
             log.append(type, frame: EventFrame.event(type, id: log.next, data: data))
+        }
+
+        /// Appends a message to the inbox and the log; without a body, its first reader renders it.
+        mutating func show(_ entry: InboxPage.Entry, rendered body: MessageBody?) {
+            let sequence = entry.sequence == Feed.unnumbered ? inbox.next : entry.sequence
+            inbox.append(entry.message, as: sequence)
+            guard var body else {
+                return log.append(InboxPage.Entry(sequence: sequence, message: entry.message))
+            }
+            body.seq = sequence
+            let type = EventType(entry.message)
+            log.append(type, frame: EventFrame.event(type, id: log.next, body))
         }
     }
 
@@ -98,12 +110,12 @@ package final class Feed: Sendable {
         inboxStore.whenStored { [weak self] in self?.show($0) }
     }
 
-    /// Notes where the API listens, and runs `hook` for each new message.
+    /// Notes where the API listens, and runs `hook` when messages have come.
     ///
-    /// The hook runs on the thread that brings the message, and must not block.
+    /// The hook runs on the thread that brings the messages, and must not block.
     func listen(
         at address: String,
-        _ hook: @escaping @Sendable (InboxMessage) -> Void
+        _ hook: @escaping @Sendable (_ arePings: Bool) -> Void
     ) {
         state.withLock {
             $0.address = address
@@ -137,10 +149,29 @@ package final class Feed: Sendable {
             if let inboxStore {
                 inboxStore.store(message, acknowledgement)
             } else {
-                show(message) { $0.append(message) }
+                show([InboxPage.Entry(sequence: Self.unnumbered, message: message)])
                 acknowledgement?.acknowledge()
             }
         }
+    }
+
+    /// Adds messages that have come over a lane together.
+    func take(_ arrivals: LaneArrivals) {
+        let now = WallClock.microseconds / 1_000
+        func message(_ payload: [UInt8]) -> InboxMessage {
+            InboxMessage(
+                receivedAtUnixMilliseconds: now,
+                sender: arrivals.sender,
+                carrier: .lane,
+                payload: payload
+            )
+        }
+        if let inboxStore { return inboxStore.store(arrivals, message) }
+        show(
+            arrivals.messages.map {
+                InboxPage.Entry(sequence: Self.unnumbered, message: message($0.payload))
+            }
+        )
     }
 
     /// Adds an event that is neither about a member nor a message.
@@ -180,9 +211,8 @@ package final class Feed: Sendable {
                 completion(isStored)
             }
         }
-        for (message, place) in arrivals where !state.withLock({ $0.outboxes.isRepeat(place) }) {
-            show(message) { $0.append(message) }
-        }
+        let new = state.withLock { state in arrivals.filter { !state.outboxes.isRepeat($0.1) } }
+        show(new.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0.0) })
         completion(true)
         return true
     }
@@ -214,30 +244,34 @@ package final class Feed: Sendable {
         }
     }
 
-    /// Shows what the journal keeps, on its thread.
-    private func show(_ kept: [InboxPage.Entry]) {
-        for entry in kept {
-            show(entry.message) { inbox in
-                inbox.append(entry.message, as: entry.sequence)
-                return entry.sequence
+    /// Stands for the number of a message that no journal has numbered.
+    private static let unnumbered: UInt64 = 0
+
+    /// Shows messages to readers.
+    private func show(_ entries: [InboxPage.Entry]) {
+        guard !entries.isEmpty else { return }
+        let deferredBytes = min(EventLog.deferredPayloadBytes, limits.eventPayloadBytes)
+        var hook: (@Sendable (Bool) -> Void)?
+        var index = 0
+        while index < entries.count {
+            // Encoding a large payload takes long, so it happens before the lock is taken.
+            let bytes = entries[index].message.payload.count
+            var large: MessageBody?
+            if bytes > deferredBytes {
+                let fits = bytes <= limits.eventPayloadBytes
+                large = MessageBody(entries[index].message, sequence: 0, withPayload: fits)
+            }
+            state.withLock { state in
+                repeat {
+                    state.show(entries[index], rendered: large.take())
+                    index += 1
+                } while index < entries.count
+                    && entries[index].message.payload.count <= deferredBytes
+                hook = state.hook
             }
         }
-    }
-
-    private func show(_ message: InboxMessage, _ append: (inout Inbox) -> UInt64) {
-        let type = EventType(message)
-        let fits = message.payload.count <= limits.eventPayloadBytes
-        // Encoding the payload takes long, so it happens before the lock is taken.
-        var body = MessageBody(message, sequence: 0, withPayload: fits)
-        let hook = state.withLock { state in
-            body.seq = append(&state.inbox)
-            var json = JSONWriter(capacity: 160 + (fits ? 3 * message.payload.count : 0))
-            json.write(body)
-            state.append(type, json.bytes)
-            return state.hook
-        }
         inboxTopic.wake()
-        hook?(message)
+        hook?(entries.allSatisfy { $0.message.isPing })
         eventTopic.wake()
     }
 
@@ -275,6 +309,9 @@ package final class Feed: Sendable {
 
     /// The last position of a peer's lane that is stored.
     func accepted(of peer: String) -> LanePosition? { inboxStore?.accepted(of: peer) }
+
+    /// See `NodeDelegate.hasRoomForMessages`.
+    var hasRoomForMessages: Bool { inboxStore?.hasRoom ?? true }
 
     /// Whether this feed, not the node, acknowledges messages.
     var acknowledgesMessages: Bool { inboxStore != nil }
@@ -314,7 +351,12 @@ package final class Feed: Sendable {
         into content: inout [UInt8],
         room: Int
     ) -> EventLog.Reading {
-        state.withLock { $0.log.read(from: &place, types, into: &content, room: room) }
+        state.withLock { state in
+            state.log.read(from: &place, types, into: &content, room: room) { entry, id in
+                let body = MessageBody(entry.message, sequence: entry.sequence)
+                return EventFrame.event(EventType(entry.message), id: id, body)
+            }
+        }
     }
 
     /// The number of messages that have reached the inbox since the start.
@@ -351,28 +393,5 @@ extension EventType {
         case .left: self = .memberLeave
         case .conflict: return nil
         }
-    }
-}
-
-/// How much a feed keeps.
-package struct FeedLimits: Equatable, Sendable {
-    var inbox = InboxLimits()
-    var events = EventLogLimits()
-    /// Events leave out larger payloads; the inbox has them.
-    package var eventPayloadBytes = 16 * 1024
-
-    package init() {}
-
-    /// Limits for the copy of a journal's inbox in memory, which serves clients that keep up.
-    var ofNewest: FeedLimits {
-        var limits = self
-        limits.inbox.messages = min(inbox.messages, 1_000)
-        limits.inbox.bytes = min(inbox.bytes, 8 * 1024 * 1024)
-        return limits
-    }
-
-    package init(inboxMessages: Int, inboxBytes: Int) {
-        inbox.messages = inboxMessages
-        inbox.bytes = inboxBytes
     }
 }

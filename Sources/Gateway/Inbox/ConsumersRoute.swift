@@ -133,7 +133,8 @@ struct AckRequest: Equatable, Sendable {
         }
         self.consumer = consumer
         var seen: Set<UInt64> = []
-        self.sequences = sequences.filter { seen.insert($0).inserted }
+        let isAscending = zip(sequences, sequences.dropFirst()).allSatisfy { $0 < $1 }
+        self.sequences = isAscending ? sequences : sequences.filter { seen.insert($0).inserted }
     }
 }
 

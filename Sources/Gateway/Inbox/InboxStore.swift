@@ -15,7 +15,7 @@ import Synchronization
 /// A peer gets no acknowledgement before its messages are stored.
 final class InboxStore: Sendable {
     /// Messages of one batch.
-    private static let batchMessages = 1_024
+    private static let batchMessages = 4_096
     /// Bytes of the messages of one batch; a single message may have more.
     private static let batchBytes = 8 * 1024 * 1024
     /// Messages that wait and did not come by lane, since lanes have limits of their own.
@@ -92,6 +92,14 @@ final class InboxStore: Sendable {
     /// The position in a peer's lane up to which all messages are stored.
     func accepted(of peer: String) -> LanePosition? { state.withLock { $0.positions[peer] } }
 
+    /// Whether half of the room for messages without a lane is free.
+    var hasRoom: Bool {
+        state.withLock {
+            $0.bounded.messages < Self.waitingMessages / 2
+                && $0.bounded.bytes < Self.waitingBytes / 2
+        }
+    }
+
     /// Why messages cannot be stored at the moment; `nil` if they can.
     var trouble: JournalError? { state.withLock { $0.trouble } }
 
@@ -122,6 +130,16 @@ final class InboxStore: Sendable {
         let origin: Origin = acknowledgement.map { .lane($0) } ?? .unconfirmed
         guard !enqueue([Arrival(message: message, origin: origin)]) else { return }
         state.withLock { $0.lost += 1 }
+    }
+
+    /// Stores the messages of a lane; `message` makes one of each payload.
+    func store(_ arrivals: LaneArrivals, _ message: ([UInt8]) -> InboxMessage) {
+        let all = arrivals.messages.map { position, payload in
+            let origin = arrivals.acknowledgement(through: position).map(Origin.lane)
+            return Arrival(message: message(payload), origin: origin ?? .unconfirmed)
+        }
+        guard !enqueue(all) else { return }
+        state.withLock { $0.lost += UInt64(all.count) }
     }
 
     /// Stores all messages of an outbox's batch, or none.
@@ -195,13 +213,18 @@ final class InboxStore: Sendable {
         var entries: [InboxPage.Entry] = []
         /// The latest of each peer, which covers the earlier ones.
         var acknowledgements: [String: ManualAcknowledgement] = [:]
+        var latest: ManualAcknowledgement?
         entries.reserveCapacity(batch.count)
         for (arrival, result) in zip(batch, results) {
             if case .stored(let sequence) = result {
                 entries.append(InboxPage.Entry(sequence: sequence, message: arrival.message))
             }
-            if case .lane(let latest) = arrival.origin { acknowledgements[latest.peer] = latest }
+            guard case .lane(let next) = arrival.origin else { continue }
+            // Most messages follow one of the same peer, and need no look into the dictionary.
+            if let latest, latest.peer != next.peer { acknowledgements[latest.peer] = latest }
+            latest = next
         }
+        if let latest { acknowledgements[latest.peer] = latest }
         let (isOver, whenStored) = state.withLock { state in
             release(batch, &state)
             state.repeated += UInt64(batch.count - entries.count)
@@ -246,7 +269,9 @@ final class InboxStore: Sendable {
     }
 
     private static func complete(_ arrivals: [Arrival], _ isStored: Bool) {
-        for case .outbox(_, let completion?) in arrivals.map(\.origin) { completion(isStored) }
+        for arrival in arrivals {
+            if case .outbox(_, let completion?) = arrival.origin { completion(isStored) }
+        }
     }
 
     private func release(_ batch: [Arrival], _ state: inout State) {
@@ -318,11 +343,15 @@ extension InboxMessage {
         self.init(
             receivedAtUnixMilliseconds: message.receivedAtUnixMilliseconds,
             sender: message.sender,
-            // A later version may have stored a word that this one does not know.
-            carrier: MessageCarrier(rawValue: message.carrier) ?? .stream,
+            carrier: MessageCarrier(stored: message.carrier),
             payload: message.payload
         )
     }
+}
+
+extension MessageCarrier {
+    /// A later version may have stored a word that this one does not know.
+    init(stored word: String) { self = MessageCarrier(rawValue: word) ?? .stream }
 }
 
 extension CountName {

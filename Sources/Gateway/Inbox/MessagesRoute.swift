@@ -230,7 +230,10 @@ extension JSONWriter {
         openObject()
         key("messages")
         openArray()
-        for entry in page.entries { write(MessageBody(entry.message, sequence: entry.sequence)) }
+        var writer = MessageWriter()
+        for entry in page.entries {
+            writer.write(JournalMessage(entry.message), sequence: entry.sequence, to: &self)
+        }
         closeArray()
         member("next", page.next)
         member("oldest", page.oldest)
@@ -244,9 +247,9 @@ extension JSONWriter {
         member("consumer", consumer)
         key("messages")
         openArray()
+        var writer = MessageWriter()
         for entry in lease.entries {
-            MessageBody(InboxMessage(entry.message), sequence: entry.sequence)
-                .write(to: &self, attempt: entry.attempt)
+            writer.write(entry.message, sequence: entry.sequence, attempt: entry.attempt, to: &self)
         }
         closeArray()
         if lease.entries.isEmpty {

@@ -38,6 +38,7 @@ protocol ClusterNode: MemberSource {
         Int, BroadcastError
     >
     func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial?
+    func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError>
     func keyring() async -> [[UInt8]]?
     func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError)
     func withSerf<Value: Sendable>(

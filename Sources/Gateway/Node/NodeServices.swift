@@ -84,6 +84,7 @@ final class NodeServices: Sendable {
         eventsAndQueries.add(to: &routes, keys: idempotency)
         SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)
             .add(to: &routes)
+        BatchRoute(access: access, keys: idempotency, outbox: outbox).add(to: &routes)
         BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
         proxyRoute.add(to: &routes)
         own.add(to: &routes)
@@ -165,5 +166,6 @@ final class NodeServices: Sendable {
     func endWaits() {
         consumers?.endWaits()
         receipts.endWaits()
+        outbox?.endWaits()
     }
 }

@@ -15,6 +15,14 @@ import Synchronization
 /// is confirmed. So messages arrive in order, and the recipient recognises repeated ones by their
 /// numbers. A member without lanes confirms nothing and gets the messages one by one.
 final class Outbox: Sendable {
+    /// How long a message is kept whose request has no `ttl`.
+    static let lifetime: Duration = .seconds(24 * 3_600)
+    /// The most messages in one call; each call costs three commits, whatever its size.
+    private static let messagesPerCall: Int = 2_048
+    /// How long messages are sent one by one, before the journal is asked which are still due.
+    private static let timeAlone: Duration = .milliseconds(250)
+    /// How often a batch looks for room in a full outbox.
+    private static let roomInterval: Duration = .milliseconds(20)
     private static let callTimeout: Duration = .seconds(30)
     private static let longestPause: Duration = .seconds(60)
     /// Recipients, or expired messages, that are read from the journal at once.
@@ -39,6 +47,7 @@ final class Outbox: Sendable {
     private let logger: Logger
     private let sender = OutboxSender()
     private let expiry = Alarm()
+    private let waits: OutboxWaits = OutboxWaits()
     private let state = Mutex(State())
 
     init(
@@ -113,6 +122,81 @@ final class Outbox: Sendable {
         return answer
     }
 
+    /// Stores a batch in one commit; a full outbox makes it wait until `deadline`.
+    ///
+    /// - `recipients`: those of all messages.
+    /// - `waits`: whether to wait for the delivery too.
+    /// - Returns: the status of each copy, in their order.
+    func post(
+        batch posts: [OutboxPost],
+        to recipients: [String],
+        until deadline: Instant,
+        waits isFollowed: Bool
+    ) async throws(Problem) -> [OutboxStatus] {
+        while true {
+            switch try await store(posts, isFollowed: isFollowed) {
+            case .full(let messages, let bytes):
+                guard await hasShrunk(below: messages, by: deadline) else {
+                    throw .outboxFull(messages: messages, bytes: bytes)
+                }
+            case .waiting(let numbers):
+                for recipient in recipients { deliver(to: recipient) }
+                if let ttl = posts.lazy.map(\.ttl).min() { expire(in: ttl) }
+                if isFollowed, let first = numbers.first {
+                    let time = deadline - MonotonicClock.now
+                    if let statuses = await waits.statuses(ofBatchAt: first, within: time) {
+                        return statuses
+                    }
+                }
+                return Array(repeating: .waiting, count: numbers.count)
+            }
+        }
+    }
+
+    private func store(
+        _ posts: [OutboxPost],
+        isFollowed: Bool
+    ) async throws(Problem) -> OutboxAnswer {
+        let result = await withCheckedContinuation { continuation in
+            journal.perform(.post(posts)) { [waits] result in
+                if isFollowed, case .success(.waiting(let numbers)) = result,
+                    let first = numbers.first
+                {
+                    waits.add(first..<first + UInt64(numbers.count))
+                }
+                continuation.resume(returning: result)
+            }
+        }
+        switch result {
+        case .success(let answer): return answer
+        case .failure(.tooLarge(_, let limit)): throw .tooLargeForJournal(limit: limit)
+        case .failure(let error): throw .journal(error)
+        }
+    }
+
+    /// Waits until fewer messages wait; false if the time is over first, or the outbox is empty.
+    private func hasShrunk(below messages: Int, by deadline: Instant) async -> Bool {
+        while messages > 0, MonotonicClock.now < deadline, !waits.isEnding {
+            try? await Task.sleep(for: Self.roomInterval)
+            if journal.statistics.outboxMessages < messages { return true }
+        }
+        return false
+    }
+
+    /// Answers the requests that wait for a batch, because the gateway ends.
+    func endWaits() { waits.end() }
+
+    /// Returns the names for which no message may be stored; `nil` if all are members.
+    ///
+    /// The journal knows members that the node has not found again after a restart.
+    func unknownMembers(among names: [String]) async throws(Problem) -> [String]? {
+        let snapshot = access.roster.soFar.snapshot
+        let absent = names.filter { snapshot.member(named: $0) == nil }
+        guard !absent.isEmpty else { return nil }
+        let unknown = try await journal.answer(to: .unknownMembers(of: absent))
+        return unknown.isEmpty ? nil : unknown
+    }
+
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
     func membersChanged() {
         guard state.withLock({ !$0.absent.isEmpty }) else { return }
@@ -134,7 +218,7 @@ final class Outbox: Sendable {
         state.withLock { _ = $0.absent.remove(name) }
         do throws(JournalError) {
             let messages = try await journal.perform(
-                .due(for: name, limit: OutboxBatch.entries, payloadBytes: OutboxBatch.payloadBytes)
+                .due(for: name, limit: Self.messagesPerCall, payloadBytes: OutboxBatch.payloadBytes)
             )
             if !messages.isEmpty {
                 try await send(messages, to: name)
@@ -175,10 +259,7 @@ final class Outbox: Sendable {
             )
         } catch {
             let isOlder = error == .unknownMethod || error == .notCapable(name)
-            guard isOlder, let status = await sendAlone(messages[0]) else {
-                return await postpone(messages[0])
-            }
-            return try await complete([messages[0]], as: status)
+            return isOlder ? try await sendOneByOne(messages) : await postpone(messages[0])
         }
         let new = messages.filter { $0.number > tried }
         let refused = try await renewIdentity(of: new, name, OutboxReply(reply))
@@ -224,12 +305,22 @@ final class Outbox: Sendable {
         )
     }
 
+    private func sendOneByOne(_ messages: [OutboxMessage]) async throws(JournalError) {
+        let end = MonotonicClock.now + Self.timeAlone
+        for message in messages {
+            guard let status = await sendAlone(message) else { return await postpone(message) }
+            try await complete([message], as: status)
+            guard MonotonicClock.now < end else { return }
+        }
+    }
+
     /// Sends a message like one that is not durable, to a member that takes no batches.
     ///
     /// - Returns: `nil` if the message must be sent again; the member may then get it twice.
     private func sendAlone(_ message: OutboxMessage) async -> OutboxStatus? {
         var order = SendOrder(to: .named([message.recipient]), payload: message.payload)
         order.confirm = .delivered
+        order.isOrdered = true
         let result = await withCheckedContinuation { continuation in
             access.node.send(order) { continuation.resume(returning: $0) }
         }
@@ -252,8 +343,11 @@ final class Outbox: Sendable {
             if status == .delivered { state.delivered += UInt64(numbers.count) }
             if status == .sent { state.sent += UInt64(numbers.count) }
         }
-        let completed = Set(numbers)
-        for message in messages where completed.contains(message.number) {
+        waits.complete(numbers, as: status)
+        // The messages of a batch have receipts only if they fail, or they would fill the log.
+        let singles = messages.filter { !MessageID.isOfLine($0.message) }
+        let completed = singles.isEmpty ? [] : Set(numbers)
+        for message in singles where completed.contains(message.number) {
             // The tracker does not know a message that was posted before a restart.
             let age = receipts[message.message]?.age ?? MessageID.age(of: message.message)
             let copy = SentCopy.durable(
@@ -290,6 +384,7 @@ final class Outbox: Sendable {
                 !copies.isEmpty
             {
                 state.withLock { $0.expired += UInt64(copies.count) }
+                waits.complete(copies.map(\.number), as: .expired)
                 for copy in copies { receipts.update(copy.message, SentCopy(copy)) }
             }
             if let wait = try await journal.perform(.timeToExpiry()) { expire(in: wait) }

@@ -17,7 +17,7 @@ struct OutboxBatch: Equatable, Sendable {
 
     /// The largest payload in bytes.
     static let payloadLimit = 1 << 20
-    /// The most messages in a batch that this program sends.
+    /// The most events in a batch that this program sends.
     static let entries = 256
     /// A batch that this program sends ends with the message whose payload reaches this size.
     static let payloadBytes = 512 << 10

@@ -17,9 +17,7 @@ enum BodyType: Equatable {
     ///
     /// A body without a type counts as JSON, and so does the type that `curl -d` sends by itself.
     init(_ request: Request, accepted: [String] = Self.names) throws(Problem) {
-        if let coding = request.fields["Content-Encoding"], coding.lowercased() != "identity" {
-            throw .unsupportedContentCoding(coding)
-        }
+        try request.requireNoCoding()
         // The usual spelling needs no parsing.
         guard let field = request.fields["Content-Type"], field != "application/json" else {
             self = .json
@@ -39,6 +37,13 @@ enum BodyType: Equatable {
 }
 
 extension Request {
+    /// Refuses a body that is compressed.
+    func requireNoCoding() throws(Problem) {
+        if let coding = fields["Content-Encoding"], coding.lowercased() != "identity" {
+            throw .unsupportedContentCoding(coding)
+        }
+    }
+
     /// Refuses a body that is not read as JSON.
     func requireJSON() throws(Problem) {
         let accepted = ["application/json"]
@@ -100,6 +105,7 @@ struct BodyText {
 
     /// Whether the text begins with a name and an equals sign, as `curl -d name=value` sends it.
     private var isForm: Bool {
+        guard bytes.first != UInt8(ascii: "{") else { return false }
         let name = bytes.prefix { byte in
             switch byte {
             case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

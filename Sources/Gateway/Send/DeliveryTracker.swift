@@ -151,6 +151,9 @@ struct SentMessageCache: Sendable {
 enum MessageID {
     private static let alphabet = Array("0123456789ABCDEFGHJKMNPQRSTVWXYZ".utf8)
 
+    /// Characters of an id.
+    static let length: Int = 26
+
     private static let random = Mutex(RandomWords())
 
     static func now() -> String {

@@ -12,7 +12,7 @@ struct SendRequest {
     private static let lifetimes = Duration.seconds(1) ... .seconds(7 * 24 * 3_600)
     private static let options = ["reliable", "timeout", "wait", "durable", "ttl"]
 
-    private(set) var payload: [UInt8]
+    private(set) var payload: [UInt8] = []
     private(set) var recipients = SendRecipients.members(.everyoneElse)
     private(set) var reliable = true
     private(set) var timeout: Duration = .seconds(10)
@@ -40,8 +40,16 @@ struct SendRequest {
         }
     }
 
-    init(json body: [UInt8]) throws(Problem) {
-        payload = []
+    private init() {}
+
+    /// Reads the options that hold for all lines of a batch; the result has no payload.
+    init(optionsIn query: Query) throws(Problem) {
+        try readOptions(in: query)
+    }
+
+    /// Reads a JSON body; options that it leaves out are those of `defaults`.
+    init(json body: [UInt8], defaults: SendRequest? = nil) throws(Problem) {
+        self = defaults ?? SendRequest()
         var reader = try BodyReader(body)
         var fields = PayloadFields()
         var isAddressed = false
@@ -54,13 +62,13 @@ struct SendRequest {
                     ? try reader.recipients(name) : .owner(of: try reader.filledString(name))
                 continue
             }
+            if try fields.read(name, from: &reader) { continue }
             let isOption = try readOption(
                 name,
                 bool: { () throws(Problem) in try reader.bool(name) },
                 text: { () throws(Problem) in try reader.string(name) }
             )
-            if isOption { continue }
-            guard try fields.read(name, from: &reader) else {
+            guard isOption else {
                 throw .unknownField(
                     name,
                     known: ["to", "owner"] + Self.options + PayloadFields.names,
@@ -82,6 +90,11 @@ struct SendRequest {
             }
         }
         recipients = try Self.recipients(query)
+        try readOptions(in: query)
+        try check()
+    }
+
+    private mutating func readOptions(in query: Query) throws(Problem) {
         for name in Self.options {
             guard let text = try query.single(name) else { continue }
             _ = try readOption(
@@ -95,7 +108,6 @@ struct SendRequest {
                 text: { text }
             )
         }
-        try check()
     }
 
     private static func recipients(_ query: Query) throws(Problem) -> SendRecipients {
@@ -192,23 +204,7 @@ struct SendRequest {
     /// Returns the order for the node; the owner of a key and the nearest members are looked up
     /// now.
     func order(by access: NodeAccess) throws(Problem) -> SendOrder {
-        let members: Recipients
-        switch recipients {
-        case .members(let recipients):
-            if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
-            members = recipients
-        case .owner(let key):
-            let roster = try access.roster.complete()
-            guard let owner = Ownership(of: key).owner(in: roster).member else {
-                throw .noLiveMember
-            }
-            members = .named([owner.name])
-        case .chosen(let choice):
-            let roster = try access.roster.complete()
-            members = .named(
-                try choice.members(in: roster, roundTrip: access.node.latestProbes.roundTrip)
-            )
-        }
+        let members = try recipients.members(by: access)
         var order = SendOrder(to: members, payload: payload, reliable: reliable, timeout: timeout)
         order.confirm = wait ?? .sent
         return order
@@ -222,6 +218,26 @@ enum SendRecipients: Equatable {
     case owner(of: String)
     /// The members that have the tags and are near enough when the message is sent.
     case chosen(MemberChoice)
+
+    /// Looks up the owner of a key and the nearest members.
+    func members(by access: NodeAccess) throws(Problem) -> Recipients {
+        switch self {
+        case .members(let recipients):
+            if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
+            return recipients
+        case .owner(let key):
+            let roster = try access.roster.complete()
+            guard let owner = Ownership(of: key).owner(in: roster).member else {
+                throw .noLiveMember
+            }
+            return .named([owner.name])
+        case .chosen(let choice):
+            let roster = try access.roster.complete()
+            return .named(
+                try choice.members(in: roster, roundTrip: access.node.latestProbes.roundTrip)
+            )
+        }
+    }
 }
 
 /// The members of a JSON body that give the payload of a message or a broadcast.
@@ -237,9 +253,9 @@ struct PayloadFields {
     /// Reads the value of a member; false if it gives no payload.
     mutating func read(_ name: String, from reader: inout BodyReader) throws(Problem) -> Bool {
         switch name {
+        case "text": text = Array(try reader.string(name).utf8)
         case "key": key = try reader.string(name)
         case "value": value = try reader.unsigned(name)
-        case "text": text = Array(try reader.string(name).utf8)
         case "json": json = try reader.compactValue()
         case "base64":
             base64 = Base64.decode(try reader.string(name))
@@ -257,6 +273,13 @@ struct PayloadFields {
     /// The payload; the body must give exactly one.
     var payload: [UInt8] {
         get throws(Problem) {
+            // The usual case needs no list.
+            switch (text, json, base64, key, value) {
+            case (let payload?, nil, nil, nil, nil), (nil, let payload?, nil, nil, nil),
+                (nil, nil, let payload?, nil, nil):
+                return payload
+            default: break
+            }
             let candidates = [
                 ("key", try pingPong), ("text", text), ("json", json), ("base64", base64),
             ]

@@ -68,10 +68,8 @@ struct SendRoute: Sendable {
         let confirm = order.confirm
         access.node.send(order) { [receipts, roster = access.roster] result in
             switch result {
-            case .failure(.unknownMembers(let names)):
-                responder.complete { roster.problem(withMissing: names).response }
             case .failure(let error):
-                responder.complete { Problem.send(error).response }
+                responder.complete { roster.problem(of: error).response }
             case .success(let deliveries):
                 let message = SentMessage(
                     id: id,
@@ -142,9 +140,6 @@ struct BroadcastRoute: Sendable {
 /// `POST /send` with `durable`: the message is on the disk before the answer, and is delivered to
 /// each recipient when that is alive.
 extension SendRoute {
-    /// How long the outbox keeps a message whose request has no `ttl`.
-    private static let lifetime: Duration = .seconds(24 * 3_600)
-
     private func store(
         _ message: SendRequest,
         _ order: SendOrder,
@@ -154,20 +149,13 @@ extension SendRoute {
         guard order.payload.count <= OutboxBatch.payloadLimit else {
             throw .payloadTooLarge(limit: OutboxBatch.payloadLimit)
         }
-        let roster = access.roster.soFar
-        let snapshot = roster.snapshot
-        let recipients = Self.names(order.recipients, in: snapshot)
-        let absent = recipients.filter { snapshot.member(named: $0) == nil }
-        let (ttl, wait, timeout) = (message.ttl ?? Self.lifetime, message.wait, order.timeout)
+        let recipients = order.recipients.durableNames(in: access.roster.soFar.snapshot)
+        let (ttl, wait, timeout) = (message.ttl ?? Outbox.lifetime, message.wait, order.timeout)
         let deadline = Deadline.journal(after: timeout)
         return try keys.once(request, within: deadline.time) {
             .task(deadline) { () async throws(Problem) in
-                // The journal knows members that the node has not found again after a restart.
-                let unknown =
-                    absent.isEmpty
-                    ? [] : try await outbox.journal.answer(to: .unknownMembers(of: absent))
-                guard unknown.isEmpty else {
-                    throw roster.isComplete ? .unknownMembers(unknown) : .membersNotKnown
+                if let unknown = try await outbox.unknownMembers(among: recipients) {
+                    throw access.roster.problem(withUnknown: unknown)
                 }
                 let sent = SentMessage(
                     id: MessageID.now(),
@@ -212,17 +200,20 @@ extension SendRoute {
             throw error
         }
     }
+}
 
-    /// Returns the recipients by name, each once.
+extension Recipients {
+    /// Returns the recipients of a durable message by name, each once.
     ///
     /// A named member may be dead, or unknown; the others are all members that have not left.
-    private static func names(_ recipients: Recipients, in snapshot: MemberSnapshot) -> [String] {
-        switch recipients {
+    func durableNames(in snapshot: MemberSnapshot) -> [String] {
+        switch self {
         case .everyoneElse:
             return snapshot.members
                 .filter { $0.state != .left && !snapshot.isLocal($0) }
                 .map(\.name)
         case .named(let names):
+            guard names.count > 1 else { return names }
             var seen: Set<String> = []
             return names.filter { seen.insert($0).inserted }
         }

@@ -73,6 +73,29 @@ final class Connection {
         try each(sql, values) { _ in true }
     }
 
+    /// Inserts a row for each element; `bind` adds its values.
+    func insert<Element>(
+        _ elements: [Element],
+        by insertion: Insertion,
+        _ bind: (Element, inout StatementParameters) -> Void
+    ) throws(StorageFailure) {
+        var rest = elements[...]
+        while !rest.isEmpty {
+            let rows = rest.count >= Insertion.rows ? Insertion.rows : 1
+            let statement = try prepared(rows > 1 ? insertion.many : insertion.one)
+            defer { _ = sqlite3_clear_bindings(statement) }
+            while rest.count >= rows {
+                defer { _ = sqlite3_reset(statement) }
+                var parameters = StatementParameters(of: statement)
+                for element in rest.prefix(rows) { bind(element, &parameters) }
+                rest = rest.dropFirst(rows)
+                try check(parameters.code)
+                let code = sqlite3_step(statement)
+                guard code == SQLITE_DONE else { throw failure(code) }
+            }
+        }
+    }
+
     /// Runs several statements in one text.
     func runAll(_ sql: String) throws(StorageFailure) {
         try check(sqlite3_exec(handle, sql, nil, nil, nil))
@@ -106,6 +129,15 @@ final class Connection {
         _ values: [StoredValue] = [],
         _ body: (StoredRow) throws(StorageFailure) -> Bool
     ) throws(StorageFailure) {
+        try scan(sql, values) { row throws(StorageFailure) in try body(row.copy) }
+    }
+
+    /// The same without a copy of each row, for queries that return thousands.
+    func scan(
+        _ sql: String,
+        _ values: [StoredValue] = [],
+        _ body: (CurrentRow) throws(StorageFailure) -> Bool
+    ) throws(StorageFailure) {
         let statement = try prepared(sql)
         defer {
             // Returns the last step's error again, which has been thrown already.
@@ -119,9 +151,7 @@ final class Connection {
             let code = sqlite3_step(statement)
             if code == SQLITE_DONE { return }
             guard code == SQLITE_ROW else { throw failure(code) }
-            let columns = 0..<sqlite3_column_count(statement)
-            let row = StoredRow(values: columns.map { StoredValue(statement, column: $0) })
-            guard try body(row) else { return }
+            guard try body(CurrentRow(statement)) else { return }
         }
     }
 
@@ -205,7 +235,7 @@ final class Interruption: Sendable {
 }
 
 extension StoredValue {
-    fileprivate init(_ statement: OpaquePointer, column: Int32) {
+    init(_ statement: OpaquePointer, column: Int32) {
         switch sqlite3_column_type(statement, column) {
         case SQLITE_NULL: self = .null
         case SQLITE_INTEGER: self = .integer(sqlite3_column_int64(statement, column))
@@ -264,9 +294,7 @@ struct StoredRow: Equatable {
         return text
     }
 
-    private func wrong(_ column: Int) -> StorageFailure {
-        .malformed("a row has a value of the wrong kind in column \(column)")
-    }
+    private func wrong(_ column: Int) -> StorageFailure { .wrongKind(in: column) }
 }
 
 /// One value of a row, or of a statement's parameters.
@@ -296,6 +324,10 @@ struct StorageFailure: Error, Equatable {
     /// The file holds a row that the journal cannot have written.
     static func malformed(_ words: String) -> StorageFailure {
         StorageFailure(code: 11, words: words)
+    }
+
+    static func wrongKind(in column: Int) -> StorageFailure {
+        .malformed("a row has a value of the wrong kind in column \(column)")
     }
 
     /// The low byte of an extended code is the primary one.

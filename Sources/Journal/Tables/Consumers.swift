@@ -47,13 +47,7 @@ extension JournalOperation {
             guard let consumer = try journal.consumer(name) else { return sequences }
             let connection = journal.connection
             var unknown: [UInt64] = []
-            for sequence in sequences {
-                try connection.run(
-                    "DELETE FROM lease WHERE consumer = ? AND sequence = ?",
-                    [.integer(consumer.id), .number(sequence)]
-                )
-                if connection.changes == 0 { unknown.append(sequence) }
-            }
+            for run in sequences.runs { unknown += try journal.endLeases(run, of: consumer) }
             try connection.run(
                 "UPDATE consumer SET leases = leases - ? WHERE id = ?",
                 [.count(sequences.count - unknown.count), .integer(consumer.id)]
@@ -283,6 +277,31 @@ extension JournalTransaction {
         lease.consumer.leases -= ended.count
     }
 
+    private static let intoLeases: Insertion = Insertion(
+        into: "lease",
+        columns: "consumer, sequence, ends, attempt",
+        row: "(?, ?, ?, 1)"
+    )
+
+    /// Ends the leases of consecutive messages; returns those that the consumer did not hold.
+    fileprivate func endLeases(
+        _ run: ClosedRange<UInt64>,
+        of consumer: Consumer
+    ) throws(StorageFailure) -> [UInt64] {
+        let values: [StoredValue] = [
+            .integer(consumer.id), .number(run.lowerBound), .number(run.upperBound),
+        ]
+        let leases = "FROM lease WHERE consumer = ? AND sequence BETWEEN ? AND ?"
+        var unknown: [UInt64] = []
+        if try connection.row("SELECT count(*) " + leases, values)?.count(0) != run.count {
+            let rows = try connection.rows("SELECT sequence " + leases, values)
+            let held = Set(try rows.map { row throws(StorageFailure) in try row.number(0) })
+            unknown = run.filter { !held.contains($0) }
+        }
+        try connection.run("DELETE " + leases, values)
+        return unknown
+    }
+
     /// Leases messages that the consumer has not had yet.
     fileprivate func leaseNew(_ lease: inout LeaseInProgress) throws(StorageFailure) {
         let wanted = min(
@@ -296,12 +315,12 @@ extension JournalTransaction {
             payloadBytes: lease.room,
             pings: lease.hasPings
         )
-        for entry in page.entries {
-            try connection.run(
-                "INSERT INTO lease (consumer, sequence, ends, attempt) VALUES (?, ?, ?, 1)",
-                [.integer(lease.consumer.id), .number(entry.sequence), .integer(lease.ends)]
-            )
-            lease.add(entry.message, entry.sequence, attempt: 1)
+        for entry in page.entries { lease.add(entry.message, entry.sequence, attempt: 1) }
+        let (id, ends) = (lease.consumer.id, lease.ends)
+        try connection.insert(page.entries, by: Self.intoLeases) { entry, parameters in
+            parameters.add(integer: id)
+            parameters.add(number: entry.sequence)
+            parameters.add(integer: ends)
         }
         let pings = page.entries.count { $0.message.isPing }
         lease.consumer.messages += UInt64(page.entries.count - pings)
@@ -330,53 +349,4 @@ extension JournalTransaction {
         if let first { lease.again = .milliseconds(max(0, try first.integer(0) - now)) }
         return lease
     }
-}
-
-/// How far a named consumer of the inbox has come.
-package struct ConsumerStatus: Equatable, Sendable {
-    package var name: String
-    /// The number of the first message that was not leased to it yet.
-    package var next: UInt64
-    /// Messages that it holds and has not acknowledged, expired leases included.
-    package var leased: Int
-    /// Messages of the inbox that were not leased to it yet.
-    package var behind: UInt64
-}
-
-/// Where a new consumer begins.
-package enum ConsumerStart: Equatable, Sendable {
-    /// With the oldest stored message.
-    case oldest
-    /// With the next message that comes.
-    case next
-}
-
-/// Messages that one consumer may work on; others of its name do not get them before the lease
-/// expires.
-package struct Lease: Equatable, Sendable {
-    package struct Entry: Equatable, Sendable {
-        package var sequence: UInt64
-        /// 1 for a message that is leased for the first time.
-        package var attempt: Int
-        package var message: JournalMessage
-    }
-
-    package init() {}
-
-    package var entries: [Entry] = []
-    /// Messages that the inbox deleted before the consumer acknowledged them.
-    package var lost: UInt64 = 0
-    /// Messages that became dead letters, because they had been leased too often.
-    package var dead = 0
-    /// Messages of the inbox that were not leased to this consumer yet.
-    package var behind: UInt64 = 0
-    /// If `entries` is empty: how long until the consumer's next lease expires.
-    package var again: Duration?
-}
-
-/// The answer to a consumer that asks for messages.
-package enum LeaseAnswer: Equatable, Sendable {
-    case leased(Lease)
-    /// The name is new, and there are `limit` consumers already.
-    case tooManyConsumers(limit: Int)
 }

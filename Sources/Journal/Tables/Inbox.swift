@@ -16,13 +16,18 @@ extension JournalOperation {
             var results: [AppendResult] = []
             results.reserveCapacity(messages.count)
             var streams = StreamCursor()
+            var (rows, pings): ([JournalPage.Entry], [JournalPage.Entry]) = ([], [])
             for (message, position) in messages {
                 if let position, try !streams.advance(to: position, in: &journal) {
                     results.append(.repeated)
                 } else {
-                    results.append(.stored(sequence: try journal.append(message)))
+                    let row = JournalPage.Entry(sequence: journal.number(message), message: message)
+                    if message.isPing { pings.append(row) } else { rows.append(row) }
+                    results.append(.stored(sequence: row.sequence))
                 }
             }
+            try journal.insert(rows, by: JournalTransaction.intoInbox)
+            try journal.insert(pings, by: JournalTransaction.intoPings)
             try streams.save(in: &journal)
             return results
         }
@@ -45,12 +50,9 @@ extension JournalOperation {
 }
 
 extension JournalTransaction {
-    fileprivate mutating func append(_ message: JournalMessage) throws(StorageFailure) -> UInt64 {
+    /// Gives a message the next number, and counts it in its room.
+    fileprivate mutating func number(_ message: JournalMessage) -> UInt64 {
         let sequence = state.inboxNext
-        try connection.run(
-            message.isPing ? Self.insertPing : Self.insertMessage,
-            [.number(sequence), .count(message.size)] + message.values
-        )
         state.inboxNext = sequence + 1
         if message.isPing {
             state.pings.add(sequence, size: message.size)
@@ -60,14 +62,29 @@ extension JournalTransaction {
         return sequence
     }
 
-    private static let insertMessage = insert(into: "inbox")
-    private static let insertPing = insert(into: "ping")
+    fileprivate func insert(
+        _ rows: [JournalPage.Entry],
+        by insertion: Insertion
+    ) throws(StorageFailure) {
+        try connection.insert(rows, by: insertion) { row, parameters in
+            parameters.add(number: row.sequence)
+            parameters.add(count: row.message.size)
+            parameters.add(integer: row.message.receivedAtUnixMilliseconds)
+            parameters.add(name: row.message.sender)
+            parameters.add(name: row.message.carrier)
+            parameters.add(bytes: row.message.payload)
+        }
+    }
 
-    private static func insert(into table: String) -> String {
-        """
-        INSERT INTO \(table) (sequence, size, received, sender, carrier, payload)
-        VALUES (?, ?, ?, ?, ?, ?)
-        """
+    fileprivate static let intoInbox: Insertion = insertion(into: "inbox")
+    fileprivate static let intoPings: Insertion = insertion(into: "ping")
+
+    private static func insertion(into table: String) -> Insertion {
+        Insertion(
+            into: table,
+            columns: "sequence, size, received, sender, carrier, payload",
+            row: "(?, ?, ?, ?, ?, ?)"
+        )
     }
 
     /// See `JournalOperation.page`.
@@ -85,7 +102,7 @@ extension JournalTransaction {
         )
         var room = payloadBytes
         // Reads one message more than `limit`: its number is where the next page begins.
-        try connection.each(
+        try connection.scan(
             pings && state.pings.messages > 0 ? Self.allFrom : Self.messagesFrom,
             [.number(min(first, UInt64(Int64.max))), .count(max(0, min(limit, 1 << 32)) + 1)]
         ) { row throws(StorageFailure) in
@@ -94,7 +111,13 @@ extension JournalTransaction {
                 page.next = sequence
                 return false
             }
-            let message = try JournalMessage(row, from: 1, isPing: try row.integer(5) != 0)
+            let message = JournalMessage(
+                receivedAtUnixMilliseconds: try row.integer(1),
+                sender: try row.optionalName(2),
+                carrier: try row.name(3),
+                payload: try row.bytes(4),
+                isPing: try row.integer(5) != 0
+            )
             room -= message.payload.count
             page.entries.append(JournalPage.Entry(sequence: sequence, message: message))
             return true
@@ -146,7 +169,7 @@ extension JournalTransaction {
     ) throws(StorageFailure) -> InboxRoom {
         guard room.messages > most.messages || room.bytes > most.bytes else { return room }
         var room = room
-        try connection.each("SELECT sequence, size FROM \(table) ORDER BY sequence") {
+        try connection.scan("SELECT sequence, size FROM \(table) ORDER BY sequence") {
             row throws(StorageFailure) in
             let sequence = try row.number(0)
             guard room.messages > most.messages || room.bytes > most.bytes else {

@@ -12,17 +12,25 @@ extension JournalOperation {
         as message: String,
         ttl: Duration
     ) -> Self where Answer == OutboxAnswer {
-        let bytes = recipients.reduce(0) { $0 + payload.count + $1.utf8.count + 64 }
+        post([OutboxPost(payload, to: recipients, as: message, ttl: ttl)])
+    }
+
+    /// Stores several messages in their order, all of them or none.
+    package static func post(_ posts: [OutboxPost]) -> Self where Answer == OutboxAnswer {
+        let copies = posts.reduce(0) { $0 + $1.recipients.count }
+        let bytes = posts.reduce(0) { sum, post in
+            post.recipients.reduce(sum) { $0 + post.size(for: $1) }
+        }
         return .writing(bytes: bytes) { journal throws(StorageFailure) in
             let state = journal.state
-            guard state.outboxMessages + recipients.count <= journal.limits.outboxMessages,
+            guard state.outboxMessages + copies <= journal.limits.outboxMessages,
                 state.outboxBytes + bytes <= journal.limits.outboxBytes
             else { return .full(messages: state.outboxMessages, bytes: state.outboxBytes) }
-            var numbers: [UInt64] = []
-            for recipient in recipients {
-                numbers.append(try journal.post(payload, to: recipient, as: message, ttl: ttl))
-            }
-            return .waiting(numbers: numbers)
+            try journal.insert(posts)
+            journal.state.outboxNext += UInt64(copies)
+            journal.state.outboxMessages += copies
+            journal.state.outboxBytes += bytes
+            return .waiting(numbers: Array(state.outboxNext..<journal.state.outboxNext))
         }
     }
 
@@ -38,7 +46,7 @@ extension JournalOperation {
             var room = payloadBytes
             var (identity, end): (UInt64, UInt64) = (0, 0)
             guard limit > 0, room > 0 else { return [] }
-            try journal.connection.each(
+            try journal.connection.scan(
                 """
                 SELECT number, attempts, due, ends, payload, message FROM outbox
                 WHERE recipient = ? AND fate = 0 ORDER BY number
@@ -119,27 +127,20 @@ extension JournalOperation {
     package static func complete(_ numbers: [UInt64], as status: OutboxStatus) -> Self
     where Answer == [UInt64] {
         .writing(bytes: 8 * numbers.count) { journal throws(StorageFailure) in
-            var completed: [UInt64] = []
-            for number in numbers where try journal.complete(number, as: status) {
-                completed.append(number)
-            }
-            return completed
+            try journal.complete(numbers, as: status)
         }
     }
 
     /// Ends the waiting of messages whose time is over, at most `limit`, and returns them.
     package static func expire(limit: Int) -> Self where Answer == [OutboxCopy] {
         .writing { journal throws(StorageFailure) in
-            let copies = try journal.copies(
+            var copies = try journal.copies(
                 "fate = 0 AND ends <= ? ORDER BY ends LIMIT ?",
                 [.integer(journal.now), .count(max(0, limit))]
             )
-            var expired: [OutboxCopy] = []
-            for var copy in copies where try journal.complete(copy.number, as: .expired) {
-                copy.status = .expired
-                expired.append(copy)
-            }
-            return expired
+            _ = try journal.complete(copies.map(\.number), as: .expired)
+            for index in copies.indices { copies[index].status = .expired }
+            return copies
         }
     }
 
@@ -164,50 +165,65 @@ extension JournalOperation {
 }
 
 extension JournalTransaction {
-    fileprivate mutating func post(
-        _ payload: [UInt8],
-        to recipient: String,
-        as message: String,
-        ttl: Duration
-    ) throws(StorageFailure) -> UInt64 {
-        let size = payload.count + recipient.utf8.count + 64
-        let number = state.outboxNext
-        try connection.run(
-            """
-            INSERT INTO outbox
-            (number, size, recipient, message, ends, attempts, due, fate, bytes, payload)
-            VALUES (?, ?, ?, ?, ?, 0, ?, 0, ?, ?)
-            """,
-            [
-                .number(number), .count(size), .name(recipient), .name(message),
-                .integer(state.clock.after(ttl)), .integer(now), .count(payload.count),
-                .bytes(payload),
-            ]
-        )
-        state.outboxNext += 1
-        state.outboxMessages += 1
-        state.outboxBytes += size
-        return number
+    private static let intoOutbox: Insertion = Insertion(
+        into: "outbox",
+        columns: "number, size, recipient, message, ends, attempts, due, fate, bytes, payload",
+        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?)"
+    )
+
+    /// Inserts a row for each copy, with the next numbers.
+    fileprivate func insert(_ posts: [OutboxPost]) throws(StorageFailure) {
+        var copies: [(post: Int, recipient: Int)] = []
+        for (index, post) in posts.enumerated() {
+            for recipient in post.recipients.indices { copies.append((index, recipient)) }
+        }
+        var number = state.outboxNext
+        try connection.insert(copies, by: Self.intoOutbox) { copy, parameters in
+            let post = posts[copy.post]
+            let recipient = post.recipients[copy.recipient]
+            parameters.add(number: number)
+            parameters.add(count: post.size(for: recipient))
+            parameters.add(name: recipient)
+            parameters.add(name: post.message)
+            parameters.add(integer: state.clock.after(post.ttl))
+            parameters.add(integer: now)
+            parameters.add(count: post.payload.count)
+            parameters.add(bytes: post.payload)
+            number += 1
+        }
     }
 
-    /// Deletes the payload of a waiting message and keeps its status; false if it does not wait.
+    /// Deletes the payloads of waiting messages and keeps their status.
+    ///
+    /// - Returns: the numbers of the messages that did wait.
     fileprivate mutating func complete(
-        _ number: UInt64,
+        _ numbers: [UInt64],
         as status: OutboxStatus
-    ) throws(StorageFailure) -> Bool {
-        let row = try connection.row(
-            "SELECT size FROM outbox WHERE number = ? AND fate = 0",
-            [.number(number)]
-        )
-        guard let row, status != .waiting else { return false }
-        try connection.run(
-            "UPDATE outbox SET fate = ?, payload = zeroblob(0) WHERE number = ?",
-            [.count(status.rawValue), .number(number)]
-        )
-        state.outboxMessages -= 1
-        state.outboxBytes -= try row.count(0)
-        state.outboxFates += 1
-        guard state.outboxFates > limits.outboxFates else { return true }
+    ) throws(StorageFailure) -> [UInt64] {
+        guard status != .waiting else { return [] }
+        var (completed, bytes): ([UInt64], Int) = ([], 0)
+        for run in numbers.runs {
+            let bounds: [StoredValue] = [.number(run.lowerBound), .number(run.upperBound)]
+            try connection.scan(
+                "SELECT number, size FROM outbox WHERE number BETWEEN ? AND ? AND +fate = 0",
+                bounds
+            ) { row throws(StorageFailure) in
+                completed.append(try row.number(0))
+                bytes += try row.count(1)
+                return true
+            }
+            try connection.run(
+                """
+                UPDATE OR FAIL outbox SET fate = ?, payload = x''
+                WHERE number BETWEEN ? AND ? AND +fate = 0
+                """,
+                [.count(status.rawValue)] + bounds
+            )
+        }
+        state.outboxMessages -= completed.count
+        state.outboxBytes -= bytes
+        state.outboxFates += completed.count
+        guard state.outboxFates > limits.outboxFates else { return completed }
         try connection.run(
             """
             DELETE FROM outbox WHERE number IN
@@ -216,7 +232,7 @@ extension JournalTransaction {
             [.count(state.outboxFates - limits.outboxFates)]
         )
         state.outboxFates -= connection.changes
-        return true
+        return completed
     }
 
     fileprivate func copies(
@@ -246,9 +262,28 @@ extension JournalTransaction {
     }
 }
 
+/// A message that is put into the outbox.
+package struct OutboxPost: Equatable, Sendable {
+    package let payload: [UInt8]
+    package let recipients: [String]
+    /// The identifier that its copies share.
+    package let message: String
+    package let ttl: Duration
+
+    package init(_ payload: [UInt8], to recipients: [String], as message: String, ttl: Duration) {
+        (self.payload, self.recipients) = (payload, recipients)
+        (self.message, self.ttl) = (message, ttl)
+    }
+
+    /// Bytes that a copy counts for: its fields and 64 for the row.
+    fileprivate func size(for recipient: String) -> Int {
+        payload.count + recipient.utf8.count + 64
+    }
+}
+
 /// The answer to a message that is put into the outbox.
 package enum OutboxAnswer: Equatable, Sendable {
-    /// Its copies are stored under these numbers, one for each recipient.
+    /// Its copies are stored under these consecutive numbers, one for each recipient.
     case waiting(numbers: [UInt64])
     /// The outbox is at its limit, with this many messages and bytes.
     case full(messages: Int, bytes: Int)

@@ -52,7 +52,9 @@ final class LanePool {
 
     var now: Instant { loop.now }
 
-    var copiesUnderWay: Int { peers.values.reduce(0) { $0 + $1.messages.count } }
+    var copiesUnderWay: Int {
+        peers.values.reduce(0) { $0 + $1.messages.count + $1.batches.copies }
+    }
 
     // MARK: Turns
 
@@ -220,22 +222,11 @@ final class LanePool {
 
     // MARK: Received messages
 
-    func deliver(_ payload: [UInt8], _ position: LanePosition, from peer: PeerLane) {
-        node.counters[.laneMessagesReceived] += 1
-        let name = peer.name.text
-        guard acknowledgesManually else {
-            node.dispatcher.deliver(payload, from: nil, by: .lane, sender: name)
-            peer.lane.accept(through: position)
-            return
-        }
-        let acknowledgement = ManualAcknowledgement(position, of: name, on: loop.remote)
-        node.dispatcher.deliver(
-            payload,
-            from: nil,
-            by: .lane,
-            sender: name,
-            acknowledgement: acknowledgement
-        )
+    func deliver(_ messages: [(position: LanePosition, payload: [UInt8])], from peer: PeerLane) {
+        node.counters[.laneMessagesReceived] += UInt64(messages.count)
+        let remote = acknowledgesManually ? loop.remote : nil
+        node.dispatcher.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))
+        if remote == nil, let last = messages.last { peer.lane.accept(through: last.position) }
     }
 
     /// Accepts the messages of a member up to this one, because the application has stored them.

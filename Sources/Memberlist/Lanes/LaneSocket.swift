@@ -176,13 +176,13 @@ final class LaneSocket: ReadinessHandler {
     /// Linux has no event for that, so this looks again after 2, 4, … 64 ms. Often the peer's
     /// acknowledgement of the message comes sooner.
     private func lookForReceived(of owned: OwnedSocket, for peer: PeerLane) throws(Errno) {
-        guard !offsets.isEmpty, peer.messages.hasUnsent else { return }
+        guard !offsets.isEmpty, peer.hasUnsent else { return }
         let outstanding = UInt64(try owned.socket.unacknowledgedBytes())
         if let frame = offsets.removeFrames(endingBy: written - min(written, outstanding)) {
             nextLook = Self.firstLook
             peer.sent(through: frame)
         }
-        guard !offsets.isEmpty, peer.messages.hasUnsent else { return }
+        guard !offsets.isEmpty, peer.hasUnsent else { return }
         look = loop.schedule(at: loop.now + nextLook) { [weak self] in self?.lookAgain() }
         nextLook = min(nextLook * 2, Self.lastLook)
     }

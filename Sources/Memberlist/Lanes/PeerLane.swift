@@ -21,6 +21,7 @@ final class PeerLane: DeadlineHandler {
     var lane: Lane
     private(set) var sockets: [LaneSocket] = []
     private(set) var messages = UnacknowledgedMessages()
+    let batches: LaneBatches = LaneBatches()
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
     /// Calls and replies for which the lane had no room, oldest first.
@@ -60,13 +61,15 @@ final class PeerLane: DeadlineHandler {
     }
 
     /// Whether no message and no call of this node is under way on the lane.
-    var hasNoWork: Bool { messages.isEmpty && calls.isEmpty && stalled.isEmpty }
+    var hasNoWork: Bool { messages.isEmpty && batches.isEmpty && calls.isEmpty && stalled.isEmpty }
 
     /// Whether no message and no call of either node is under way on the lane.
     var isIdle: Bool { hasNoWork && lane.isIdle }
 
     /// Since when messages have waited without a confirmation; `nil` if no message waits.
-    var waitingSince: Instant? { messages.isEmpty ? nil : progressAt }
+    var waitingSince: Instant? { messages.isEmpty && batches.isEmpty ? nil : progressAt }
+    /// Whether the peer's system may still lack a message.
+    var hasUnsent: Bool { messages.hasUnsent || batches.hasUnsent }
 
     func add(_ socket: LaneSocket) { sockets.append(socket) }
 
@@ -91,6 +94,7 @@ final class PeerLane: DeadlineHandler {
         guard !endsWithConnection || lane.current != nil else { return pool.drop(self) }
         if losesCallsWithConnection, lane.current == nil { loseCalls() }
         let now = pool.now
+        batches.fill(&lane)
         if let due = lane.nextDeadline, due <= now { handle(lane.advance(to: now), from: nil) }
         while let first = stalled.first, first.retry(at: now) { stalled.removeFirst() }
         for socket in sockets where !isDropped {
@@ -130,12 +134,19 @@ final class PeerLane: DeadlineHandler {
     ///   - socket: the connection that caused the events; `nil` if time did.
     func handle(_ events: [LaneEvent], from socket: LaneSocket?) {
         guard !events.isEmpty else { return }
+        var arrived: [(position: LanePosition, payload: [UInt8])] = []
         for event in events where !isDropped {
+            // Consecutive messages are handed on together, before whatever follows them.
+            if case .message(let position, let payload) = event {
+                arrived.append((position, payload))
+                continue
+            }
+            if !arrived.isEmpty { pool.deliver(exchange(&arrived, with: []), from: self) }
             switch event {
             case .dial: pool.dial(self)
             case .opened: pool.opened(self, socket)
             case .ended(_, let end): pool.ended(socket, end, of: self)
-            case .message(let position, let payload): pool.deliver(payload, position, from: self)
+            case .message: break
             case .accepted(let frame): acknowledged(through: frame)
             case .call(let call): pool.node.calls.receive(call, from: self)
             case .reply(let reply):
@@ -149,6 +160,7 @@ final class PeerLane: DeadlineHandler {
             case .writable(let call): calls[call]?.pump()
             }
         }
+        if !arrived.isEmpty { pool.deliver(arrived, from: self) }
         touch()
     }
 
@@ -156,7 +168,7 @@ final class PeerLane: DeadlineHandler {
 
     /// Queues one copy of a message, if the lane has room.
     func send(_ copy: MessageCopy) throws(LaneSendError) {
-        if messages.isEmpty { progressAt = pool.now }
+        if waitingSince == nil { progressAt = pool.now }
         messages.append(copy, frame: try lane.send(copy.message.payload))
         touch()
     }
@@ -164,6 +176,7 @@ final class PeerLane: DeadlineHandler {
     /// The peer's system has received every frame up to this one.
     func sent(through frame: UInt64) {
         for copy in messages.sent(through: frame) { copy.update(.sent) }
+        batches.sent(through: frame)
     }
 
     /// The peer holds the messages of every frame up to this one.
@@ -172,6 +185,7 @@ final class PeerLane: DeadlineHandler {
         progressAt = pool.now
         pool.counts.messagesAcknowledged += UInt64(copies.count)
         for copy in copies { copy.update(.delivered) }
+        batches.acknowledged(through: frame)
     }
 
     /// Takes back a copy; returns `false` if some of it was written, so that it may still arrive.
@@ -211,6 +225,7 @@ final class PeerLane: DeadlineHandler {
         stalled = []
         self.calls = [:]
         for call in calls { call.dropped() }
+        batches.end(lane)
         var unwritten: [MessageCopy] = []
         for (frame, copy) in messages.removeAll() {
             if lane.wasWritten(frame) {

@@ -27,23 +27,15 @@ final class EventDispatcher {
     /// - Parameters:
     ///   - payload: the sender's bytes.
     ///   - source: the address that a packet came from; `nil` for other paths.
-    ///   - path: how the message travelled.
-    ///   - sender: the name of the member at the other end of a lane; `nil` for other paths.
-    ///   - acknowledgement: set if the sender keeps the message until it is acknowledged.
-    func deliver(
-        _ payload: [UInt8],
-        from source: Endpoint?,
-        by path: MessagePath,
-        sender: String? = nil,
-        acknowledgement: ManualAcknowledgement? = nil
-    ) {
+    ///   - path: how the message travelled, if not by a lane.
+    func deliver(_ payload: [UInt8], from source: Endpoint?, by path: MessagePath) {
         guard !node.serf.take(payload, by: path) else { return }
         if path == .packet, let source { node.relay.receive(payload, from: source) }
         let name =
             switch path {
             case .local: node.participant.name.text
             case .packet: source.flatMap { senders.name(at: $0, node.participant) }
-            case .stream, .lane: sender
+            case .stream, .lane: String?.none
             }
         let message = ReceivedMessage(
             payload: payload,
@@ -53,10 +45,21 @@ final class EventDispatcher {
         )
         node.counters[.eventsLost] += node.subscribers.messages.publish(message)
         let isGossip = path == .packet && node.packets.isReadingCompound
-        node.delegate?.receive(
-            .received(message, isGossip: isGossip, acknowledgement: acknowledgement)
-        )
+        node.delegate?.receive(.received(message, isGossip: isGossip))
         node.pingPong?.receive(payload)
+    }
+
+    /// Hands messages of a lane to the application; Serf sends none of its own that way.
+    func deliver(_ arrivals: LaneArrivals) {
+        let subscribers = node.subscribers.messages
+        if subscribers.hasReaders {
+            for (_, payload) in arrivals.messages {
+                node.counters[.eventsLost] += subscribers.publish(arrivals.message(payload))
+            }
+        }
+        node.delegate?.receive(together: arrivals)
+        guard let game = node.pingPong else { return }
+        for (_, payload) in arrivals.messages { game.receive(payload) }
     }
 
     // MARK: Changes of the member table

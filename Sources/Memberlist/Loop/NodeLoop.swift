@@ -139,6 +139,7 @@ final class NodeLoop {
         tester.shutDown()
         confirmations.shutDown()
         inbound.shutDown()
+        sender.batches.shutDown()
         sender.streams.shutDown()
         calls.shutDown()
         methods.close()

@@ -27,7 +27,10 @@ final class PingPongDriver {
 
     func advance(to now: Instant) { carryOut(game.advance(to: now)) }
 
-    func receive(_ payload: [UInt8]) { carryOut(game.receive(payload, at: node.loop.now)) }
+    func receive(_ payload: [UInt8]) {
+        guard PingPongMessage.mayBe(payload) else { return }
+        carryOut(game.receive(payload, at: node.loop.now))
+    }
 
     /// Carries out the outputs of the ping/pong game.
     private func carryOut(_ outputs: [ConversationOutput]) {

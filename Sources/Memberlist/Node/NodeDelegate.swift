@@ -22,16 +22,57 @@ package protocol NodeDelegate: Sendable {
     ///
     /// Otherwise a message is acknowledged when `receive(_:)` returns.
     var acknowledgesMessages: Bool { get }
+    /// Whether some hundred messages that the node sends to itself would be kept now.
+    var hasRoomForMessages: Bool { get }
 
     /// Returns the last position of a peer's messages that is stored, when a lane begins.
     func storedPosition(of peer: String) -> LanePosition?
     /// Returns what answers the calls of a method; `nil` for an unknown method.
     func method(named name: String) -> CallMethod?
     func receive(_ event: NodeEvent)
+    /// Receives messages of a lane; by default as one `NodeEvent.received` each.
+    func receive(together arrivals: LaneArrivals)
     /// The node has published a new snapshot, or its readiness has changed.
     func didPublish()
     /// The node reports what it has counted, every 10 s.
     func didMeasure(_ activity: NodeActivity)
+}
+
+extension NodeDelegate {
+    package var hasRoomForMessages: Bool { true }
+
+    package func receive(together arrivals: LaneArrivals) {
+        for (position, payload) in arrivals.messages {
+            let acknowledgement = arrivals.acknowledgement(through: position)
+            let message = arrivals.message(payload)
+            receive(.received(message, isGossip: false, acknowledgement: acknowledgement))
+        }
+    }
+}
+
+/// Consecutive messages that have come over one lane.
+package struct LaneArrivals: Sendable {
+    package let messages: [(position: LanePosition, payload: [UInt8])]
+    package let sender: String
+    /// `nil` if the node acknowledges the messages itself.
+    private let node: LoopRemote?
+
+    init(
+        _ messages: [(position: LanePosition, payload: [UInt8])],
+        of sender: String,
+        on node: LoopRemote?
+    ) {
+        (self.messages, self.sender, self.node) = (messages, sender, node)
+    }
+
+    /// `nil` unless `NodeDelegate.acknowledgesMessages` is set.
+    package func acknowledgement(through position: LanePosition) -> ManualAcknowledgement? {
+        node.map { ManualAcknowledgement(position, of: sender, on: $0) }
+    }
+
+    func message(_ payload: [UInt8]) -> ReceivedMessage {
+        ReceivedMessage(payload: payload, source: nil, path: .lane, sender: sender)
+    }
 }
 
 /// An event for a `NodeDelegate`.

@@ -18,6 +18,10 @@ struct DeliveryCounts {
         }
     }
 
+    mutating func add(sent copies: Int, by path: MessagePath) {
+        sent[Self.index(path)] += UInt64(copies)
+    }
+
     static let metric: Metric<Self> = .counter(
         "message_copies",
         "Copies of messages, one for each recipient, by result.",

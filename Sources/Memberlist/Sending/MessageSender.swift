@@ -12,10 +12,12 @@ import Wire
 final class MessageSender {
     private unowned let node: NodeLoop
     let streams: StreamSends
+    let batches: BatchSender
 
     init(_ node: NodeLoop) {
         self.node = node
         streams = StreamSends(node)
+        batches = BatchSender(node)
     }
 
     /// The largest payload of one packet: the packet's size less the type byte, the checksum, the
@@ -33,8 +35,7 @@ final class MessageSender {
         guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
         let recipients: [OutgoingMessage.Recipient]
         do throws(SendError) {
-            let limit = order.reliable ? WireLimits.userMessageBytes : bestEffortLimit
-            guard order.payload.count <= limit else { throw .payloadTooLarge(limit: limit) }
+            try checkSize(of: order.payload, reliable: order.reliable)
             recipients = try self.recipients(of: order)
         } catch {
             return completion(.failure(error))
@@ -43,7 +44,21 @@ final class MessageSender {
             node.counters.drop("relay-overloaded")
             return completion(.failure(.overloaded))
         }
-        let message = OutgoingMessage(order, to: recipients, on: node) { completion(.success($0)) }
+        start(order, to: recipients) { completion(.success($0)) }
+    }
+
+    func checkSize(of payload: [UInt8], reliable: Bool) throws(SendError) {
+        let limit = reliable ? WireLimits.userMessageBytes : bestEffortLimit
+        guard payload.count <= limit else { throw .payloadTooLarge(limit: limit) }
+    }
+
+    /// Hands each copy of a message that was checked to its path.
+    func start(
+        _ order: SendOrder,
+        to recipients: [OutgoingMessage.Recipient],
+        _ completion: @escaping ([Delivery]) -> Void
+    ) {
+        let message = OutgoingMessage(order, to: recipients, on: node, completion)
         lazy var packet = Message.user(order.payload).encoded()
         for (index, recipient) in recipients.enumerated() {
             let copy = MessageCopy(message: message, index: index)
@@ -71,7 +86,7 @@ final class MessageSender {
     ///
     /// The full queue of one peer refuses only messages to that peer alone. In a message to
     /// several members, just the copy for that peer fails.
-    private func hasRoom(for recipients: [OutgoingMessage.Recipient], bytes: Int) -> Bool {
+    func hasRoom(for recipients: [OutgoingMessage.Recipient], bytes: Int) -> Bool {
         if recipients.count == 1 {
             switch recipients[0].path {
             case .lane: return node.lanes.hasRoom(bytes, for: recipients[0].name)
@@ -129,6 +144,13 @@ final class MessageSender {
         node.counters[.messageBytesSent] += UInt64(delivery.bytes)
     }
 
+    /// Counts copies that were queued and are sent now, with the bytes of all.
+    func count(sent copies: Int, bytes: Int, by path: MessagePath) {
+        node.counters.outcomes.add(sent: copies, by: path)
+        node.counters[.messagesSent] += UInt64(copies)
+        node.counters[.messageBytesSent] += UInt64(bytes)
+    }
+
     /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
     ///
     /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
@@ -163,12 +185,21 @@ final class MessageSender {
     private func recipients(
         of order: SendOrder
     ) throws(SendError) -> [OutgoingMessage.Recipient] {
+        let (bytes, reliable) = (order.payload.count, order.reliable)
         guard case .named(let names) = order.recipients else {
-            return node.otherMembers().map { recipient($0, of: order) }
+            return node.otherMembers().map { recipient($0, bytes: bytes, reliable: reliable) }
         }
+        return try members(named: names) { recipient($0, bytes: bytes, reliable: reliable) }
+    }
+
+    /// Transforms each named member once; throws unless all are alive or suspect.
+    func members<Value>(
+        named names: [String],
+        _ transform: (Membership.Member) -> Value
+    ) throws(SendError) -> [Value] {
         var unknown: [String] = []
         var away: [String] = []
-        var found: [OutgoingMessage.Recipient] = []
+        var found: [Value] = []
         var seen: Set<MemberName> = []
         for name in names where names.count == 1 || seen.insert(MemberName(name)).inserted {
             guard let member = node.participant.member(MemberName(name)) else {
@@ -176,7 +207,7 @@ final class MessageSender {
                 continue
             }
             switch member.state {
-            case .alive, .suspect: found.append(recipient(member, of: order))
+            case .alive, .suspect: found.append(transform(member))
             case .dead, .left: away.append(name)
             }
         }
@@ -185,22 +216,22 @@ final class MessageSender {
         return found
     }
 
-    private func recipient(
+    func recipient(
         _ member: Membership.Member,
-        of order: SendOrder
+        bytes: Int,
+        reliable: Bool
     ) -> OutgoingMessage.Recipient {
         OutgoingMessage.Recipient(
             name: member.name,
             endpoint: member.endpoint,
             takesChecksum: member.versions.protocolMax >= 5,
-            path: path(to: member, of: order)
+            path: path(to: member, bytes: bytes, reliable: reliable)
         )
     }
 
-    private func path(to member: Membership.Member, of order: SendOrder) -> MessagePath {
+    private func path(to member: Membership.Member, bytes: Int, reliable: Bool) -> MessagePath {
         if member.name == node.participant.name { return .local }
-        guard order.reliable else { return .packet }
-        let isSmall = order.payload.count <= LaneLimits.messageBytes
-        return isSmall && node.lanes.carries(member) ? .lane : .stream
+        guard reliable else { return .packet }
+        return bytes <= LaneLimits.messageBytes && node.lanes.carries(member) ? .lane : .stream
     }
 }

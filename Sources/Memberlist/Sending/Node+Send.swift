@@ -66,6 +66,8 @@ package struct SendOrder: Sendable {
     package var timeout: Duration
     /// How far each copy is followed before the order completes.
     package var confirm = Confirmation.sent
+    /// Whether a stream waits until the peer has read it, so that the next cannot overtake it.
+    package var isOrdered: Bool = false
     /// The node sends the message only if it is the first to take the claim.
     package var claim: RequestClaim?
     /// Receives each change of a copy's status after the order has completed, with the copy's index

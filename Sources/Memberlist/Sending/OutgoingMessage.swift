@@ -22,10 +22,17 @@ final class OutgoingMessage: DeadlineHandler {
         fileprivate(set) var failure: DeliveryFailure?
         /// Time from the order to the last change of `status`.
         fileprivate(set) var elapsed = Duration.zero
+
+        /// The same recipient of a copy that no lane carries.
+        var byStream: Recipient {
+            Recipient(name: name, endpoint: endpoint, takesChecksum: takesChecksum, path: .stream)
+        }
     }
 
     let payload: [UInt8]
     let deadline: Instant
+    /// See `SendOrder.isOrdered`.
+    let isOrdered: Bool
     fileprivate(set) var recipients: [Recipient]
     /// How many copies must still progress before the sender gets its answer.
     private var incomplete: Int
@@ -46,6 +53,7 @@ final class OutgoingMessage: DeadlineHandler {
         self.recipients = recipients
         payload = order.payload
         deadline = node.loop.now + order.timeout
+        isOrdered = order.isOrdered
         confirm = order.confirm
         progress = order.progress
         incomplete = recipients.count

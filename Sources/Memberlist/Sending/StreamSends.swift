@@ -15,6 +15,8 @@ final class StreamSends {
     static let waitingLimit = 16_384
     /// Copies that may wait for one peer; beyond, a copy fails.
     static let waitingLimitPerPeer = 2_048
+    /// How long a peer may take to read an ordered message, before the next one is sent.
+    private static let readingTime: Duration = .seconds(1)
 
     private unowned let node: NodeLoop
     private var waiting = DialQueue<MessageCopy>(
@@ -72,12 +74,18 @@ final class StreamSends {
         lastDial += 1
         let number = lastDial
         let request = copy.message.streamRequest(by: node.framing.streamEncoder)
+        var ending = OutboundStream.Ending.taken(afterPeer: !address.isLoopback)
+        if copy.message.isOrdered {
+            ending = .read(
+                within: min(Self.readingTime, (copy.message.deadline - node.loop.now) / 2)
+            )
+        }
         do throws(Errno) {
             let stream = try OutboundStream(
                 on: node.loop,
                 to: address,
                 request: request,
-                until: .taken(afterPeer: !address.isLoopback)
+                until: ending
             ) { [weak self] in self?.sendEnded(number, copy, request.count, $0) }
             active[number] = stream
             stream.start(deadline: copy.message.deadline)

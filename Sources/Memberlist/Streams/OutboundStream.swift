@@ -17,6 +17,8 @@ final class OutboundStream: ReadinessHandler {
         /// read the message. The side that closes first loses its port for a minute (TIME_WAIT),
         /// and has only some 28,000 ports for each peer. On a loopback Linux reuses such ports.
         case taken(afterPeer: Bool)
+        /// Like `taken`, but the peer has this long to close first, and so to read the message.
+        case read(within: Duration)
         /// When the peer has answered.
         case answered(StreamDecoder)
     }
@@ -42,13 +44,12 @@ final class OutboundStream: ReadinessHandler {
 
     typealias Completion = (Result<StreamFrame?, StreamFailure>) -> Void
 
-    /// How long a peer may take to close first.
-    private static let lingerTime = Duration.milliseconds(50)
-
     private let loop: EventLoop
     private let socket: StreamSocket
     private let request: [UInt8]
     private let mayPeerCloseFirst: Bool
+    /// How long the peer may take to close first.
+    private var lingerTime: Duration = .milliseconds(50)
     private var decoder: StreamDecoder?
     private var completion: Completion?
     private var phase = Phase.writing(offset: 0)
@@ -78,6 +79,9 @@ final class OutboundStream: ReadinessHandler {
         switch ending {
         case .taken(let afterPeer):
             mayPeerCloseFirst = afterPeer
+        case .read(let time):
+            mayPeerCloseFirst = true
+            lingerTime = time
         case .answered(let decoder):
             mayPeerCloseFirst = false
             self.decoder = decoder
@@ -201,7 +205,7 @@ final class OutboundStream: ReadinessHandler {
 
     private func linger() {
         phase = .lingering
-        schedule(at: loop.now + Self.lingerTime) { stream in
+        schedule(at: loop.now + lingerTime) { stream in
             guard case .lingering = stream.phase else { return }
             stream.closeAndLook()
         }

@@ -63,7 +63,7 @@ struct ConsumeCommand: TableCommand {
     /// How long the node holds a request while no message comes.
     private static let pollTimeout = Duration.seconds(30)
     /// Messages that are shown and acknowledged at a time.
-    private static let pageLimit = 100
+    private static let pageLimit = 1_000
 
     func validate() throws {
         guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }

@@ -33,6 +33,8 @@ struct BroadcastCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    func validate() throws { try message.requireContent() }
+
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let upload = try message.payload().upload
         let answer = try node.ask("/broadcast", uploading: upload, for: BroadcastResultBody.self)
@@ -90,12 +92,7 @@ struct MessageOptions: ParsableArguments {
             throw ValidationError("--key and --value go together; add the other one")
         }
         let kinds = [key, text, json, file].compactMap { $0 }
-        guard let kind = kinds.first else {
-            throw ValidationError(
-                "the message has no content; add --text, --json, --file, or --key with --value"
-            )
-        }
-        guard kinds == [kind] else {
+        guard kinds.count <= 1 else {
             throw ValidationError(
                 "a message has one kind of content; use only one of --text, --json, --file, and "
                     + "--key"
@@ -104,6 +101,14 @@ struct MessageOptions: ParsableArguments {
         // Pasted into the request as it is: it must not end early and go on with other members.
         guard json.map(JSONElements.isValue) ?? true else {
             throw ValidationError("--json needs one JSON value, such as '{\"job\":17}'")
+        }
+    }
+
+    func requireContent() throws {
+        guard [key, text, json, file].contains(where: { $0 != nil }) else {
+            throw ValidationError(
+                "the message has no content; add --text, --json, --file, or --key with --value"
+            )
         }
     }
 

@@ -25,6 +25,11 @@ struct SendCommand: NodeCommand {
             code 0 unless --wait is given. The node delivers the message when the recipient is \
             back, even if either of them restarts.
 
+            With --lines, each line of standard input or of --file is a message; empty lines are \
+            skipped. pingctl sends them in order and in batches, at once if the input pauses. \
+            --timeout holds for each batch. Lines that fail are reported on standard error, and \
+            pingctl stops if a whole batch does.
+
             EXAMPLES
               pingctl send --key ping --value 0
               pingctl send --to node2 --to node3 --text 'hello there'
@@ -34,8 +39,12 @@ struct SendCommand: NodeCommand {
               pingctl send --to node2 --text pay --idempotency-key order-17
               pingctl send --to node2 --text 'when you are back' --durable --ttl 72h
               tar c notes | pingctl send --to node2 --file -
+              tail -f app.log | pingctl send --to node2 --lines
             """
     )
+
+    static let isAlone: String =
+        "nothing was sent, because there is no other member; see pingctl members"
 
     @Option(
         help: ArgumentHelp(
@@ -102,6 +111,9 @@ struct SendCommand: NodeCommand {
     )
     var ttl: Duration?
 
+    @Flag(help: "Send each line of standard input, or of --file, as a message.")
+    var lines: Bool = false
+
     @OptionGroup(title: "Message (exactly one kind)")
     var message: MessageOptions
 
@@ -112,12 +124,18 @@ struct SendCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func validate() throws {
+        if !lines { try message.requireContent() }
+        guard !lines || [message.key, message.text, message.json].allSatisfy({ $0 == nil }) else {
+            throw ValidationError("--lines reads standard input or --file; leave out the content")
+        }
         if let idempotencyKey {
-            guard (1...255).contains(idempotencyKey.utf8.count),
+            let limit = lines ? 255 - LineSender.keySuffixBytes : 255
+            guard (1...limit).contains(idempotencyKey.utf8.count),
                 idempotencyKey.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
             else {
                 throw ValidationError(
-                    "--idempotency-key must be 1 to 255 visible ASCII characters without a space"
+                    "--idempotency-key must be 1 to \(limit) visible ASCII characters without a "
+                        + "space"
                 )
             }
         }
@@ -149,6 +167,10 @@ struct SendCommand: NodeCommand {
             isDurable: durable,
             ttl: ttl
         )
+        if lines {
+            var sender = LineSender(node, order, key: idempotencyKey, session)
+            return try sender.send(InputLines(message.file ?? "-"))
+        }
         let (target, upload) = order.request(carrying: try message.payload())
         do {
             let answer = try node.ask(
@@ -162,11 +184,7 @@ struct SendCommand: NodeCommand {
             session.show(answer.bytes, listing: "results") {
                 results.isEmpty ? "" : DeliveryTable.rendered(results, for: session.console)
             }
-            if results.isEmpty {
-                session.console.complain(
-                    "nothing was sent, because there is no other member; see pingctl members"
-                )
-            }
+            if results.isEmpty { session.console.complain(Self.isAlone) }
             let isKept = durable && wait == nil && answer.body.failed == 0
             return isKept ? .done : answer.body.exitStatus
         } catch {
@@ -209,13 +227,19 @@ struct SendOrderText {
         if let wait { members.append("\"wait\":\"\(wait)\"") }
         if isDurable { members.append("\"durable\":true") }
         if let ttl { members.append("\"ttl\":\"\(ttl.text)\"") }
+        let body = "{" + (members + recipients).joined(separator: ",") + "}"
+        return ("/send", .json(Array(body.utf8)))
+    }
+
+    /// The member `to` of a JSON body; empty for every other member.
+    var recipients: [String] {
+        var members: [String] = []
         if !to.isEmpty {
             members.append("\"to\":[\(to.map(Payload.quoted).joined(separator: ","))]")
         }
         if let owner { members.append("\"to\":{\"owner\":\(Payload.quoted(owner))}") }
         if let choice { members.append("\"to\":" + choice) }
-        let body = "{" + members.joined(separator: ",") + "}"
-        return ("/send", .json(Array(body.utf8)))
+        return members
     }
 
     /// The value of `to` that chooses members by nearness and tags; `nil` without either.

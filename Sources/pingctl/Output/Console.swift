@@ -132,14 +132,26 @@ struct ProgressBar {
     var nextDeadline: ContinuousClock.Instant { .now + Self.interval }
 
     mutating func show(_ done: Int, of total: Int) {
+        draw { [label] in Self.line(label, done, of: total, elapsed: $0, columns: $1) }
+    }
+
+    /// Shows a count whose end is not known, and its rate.
+    mutating func show(count: Int, _ unit: String) {
+        draw { [label] elapsed, columns in
+            let rate = Int(Double(count) / (elapsed / .seconds(1)))
+            let line = "\(label) \(count) \(unit), \(rate)/s"
+            return DisplayWidth.cut(line, to: columns - Self.spareColumns)
+        }
+    }
+
+    private mutating func draw(_ line: (_ elapsed: Duration, _ columns: Int) -> String) {
         let now = ContinuousClock.now
         let elapsed = begin.duration(to: now)
         guard isShown, elapsed > Self.delay else { return }
         if let drawnAt, drawnAt.duration(to: now) < Self.interval { return }
         drawnAt = now
         let columns = Console.size(of: STDERR_FILENO).columns ?? 80
-        let line = Self.line(label, done, of: total, elapsed: elapsed, columns: columns)
-        Console.writeError("\r\(line)\u{1B}[K".utf8)
+        Console.writeError("\r\(line(elapsed, columns))\u{1B}[K".utf8)
     }
 
     /// Removes the line; the next output stands in its place.

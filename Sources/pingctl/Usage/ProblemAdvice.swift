@@ -8,6 +8,7 @@ enum ProblemAdvice {
     private static let steps = [
         "application-failed": "check the application beside that member",
         "bad-upstream-answer": "check the application beside that member",
+        "batch-too-large": "send to fewer members",
         "body-too-large": "send less data",
         "broken-answer": "read the log of that member",
         "call-over": "reply sooner",

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Journal
+import Synchronization
+
+/// Follows the copies of durable batches whose requests wait.
+///
+/// The copies of a batch have consecutive numbers in the outbox, so one entry follows all of them.
+final class OutboxWaits: Sendable {
+    private struct Batch: Sendable {
+        let numbers: Range<UInt64>
+        var statuses: [OutboxStatus]
+        var waiting: Int
+    }
+
+    private struct State: Sendable {
+        /// Sorted by their numbers.
+        var batches: [Batch] = []
+        /// The requests, by the first number of their batch.
+        var waiters: WaiterTable<UInt64, Void> = WaiterTable()
+        var isEnding: Bool = false
+
+        /// Finds the batch that has a number, by binary search.
+        func index(of number: UInt64) -> Int? {
+            var range = batches.indices
+            while !range.isEmpty {
+                let middle = (range.lowerBound + range.upperBound) / 2
+                if batches[middle].numbers.contains(number) { return middle }
+                range =
+                    number < batches[middle].numbers.lowerBound
+                    ? range.lowerBound..<middle : middle + 1..<range.upperBound
+            }
+            return nil
+        }
+    }
+
+    private let state: Mutex<State> = Mutex(State())
+
+    /// Whether requests do not wait any more, because the gateway ends.
+    var isEnding: Bool { state.withLock { $0.isEnding } }
+
+    /// Begins to follow copies; call it on the journal's thread, so that no result comes before.
+    func add(_ numbers: Range<UInt64>) {
+        let statuses = [OutboxStatus](repeating: .waiting, count: numbers.count)
+        let batch = Batch(numbers: numbers, statuses: statuses, waiting: numbers.count)
+        state.withLock { $0.batches.append(batch) }
+    }
+
+    /// Notes that copies wait no more.
+    func complete(_ numbers: [UInt64], as status: OutboxStatus) {
+        state.withLock { state in
+            guard !state.batches.isEmpty else { return }
+            for number in numbers {
+                guard let index = state.index(of: number) else { continue }
+                let first = state.batches[index].numbers.lowerBound
+                state.batches[index].statuses[Int(number - first)] = status
+                state.batches[index].waiting -= 1
+                if state.batches[index].waiting == 0 { state.waiters.finish(first, with: ()) }
+            }
+        }
+    }
+
+    /// Waits until no copy of the batch waits or the time is over, and returns their statuses.
+    func statuses(ofBatchAt first: UInt64, within timeout: Duration) async -> [OutboxStatus]? {
+        let completion: AsyncStream<Void>? = state.withLock { state in
+            guard !state.isEnding, let index = state.index(of: first),
+                state.batches[index].waiting > 0
+            else { return nil }
+            return state.waiters.add(first)
+        }
+        _ = await completion?.next(within: timeout)
+        return state.withLock { state in
+            state.waiters.remove(first)
+            return state.index(of: first).map { state.batches.remove(at: $0).statuses }
+        }
+    }
+
+    /// Ends every wait, now and from now on.
+    func end() {
+        state.withLock { state in
+            state.isEnding = true
+            state.waiters.finishAll()
+        }
+    }
+}
+
+extension OutboxPost {
+    /// The recipients of all messages, each once, in the order of their first copy.
+    static func recipients(of posts: [OutboxPost]) -> [String] {
+        var (names, seen): ([String], Set<String>) = ([], [])
+        for post in posts {
+            for name in post.recipients where name != names.last && seen.insert(name).inserted {
+                names.append(name)
+            }
+        }
+        return names
+    }
+}

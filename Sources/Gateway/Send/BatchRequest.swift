@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import JSONText
+import Memberlist
+import TextForms
+
+/// A request to `POST /send/batch`: a body of `POST /send` in each line, and options for all.
+struct BatchRequest: Sendable {
+    struct Line: Sendable {
+        /// Counts from 1, empty lines included.
+        var number: Int
+        var payload: [UInt8]
+        let recipients: SendRecipients
+        let reliable: Bool
+        let ttl: Duration?
+    }
+
+    /// Members that are compared to find the owners and the nearest members of all lines.
+    private static let comparisonLimit: Int = 1_000_000
+
+    let wait: Confirmation?
+    let timeout: Duration
+    private(set) var durable: Bool
+    private(set) var lines: [Line] = []
+
+    init(_ request: Request) throws(Problem) {
+        try Self.checkType(of: request)
+        try request.query.allow("wait", "timeout", "durable", "ttl")
+        let shared = try SendRequest(optionsIn: request.query)
+        (wait, timeout, durable) = (shared.wait, shared.timeout, shared.durable)
+        var isDurabilityKnown = !request.query.all("durable").isEmpty
+        var repeated: RepeatedLine?
+        for (number, bytes) in JSONLines(request.body) {
+            guard lines.count < BatchOrder.copyLimit else { throw .tooManyCopies }
+            if let text = repeated?.text(of: bytes), var line = lines.last {
+                (line.number, line.payload) = (number, text)
+                lines.append(line)
+                continue
+            }
+            do throws(Problem) {
+                let message = try SendRequest(json: Array(bytes), defaults: shared)
+                if !isDurabilityKnown { (durable, isDurabilityKnown) = (message.durable, true) }
+                try check(message)
+                repeated = RepeatedLine(bytes)
+                lines.append(
+                    Line(
+                        number: number,
+                        payload: message.payload,
+                        recipients: message.recipients,
+                        reliable: message.reliable,
+                        ttl: message.ttl
+                    )
+                )
+            } catch {
+                throw error.inLine(number)
+            }
+        }
+    }
+
+    /// Accepts the types of lines, bytes for generated clients, and what curl sends by itself.
+    private static func checkType(of request: Request) throws(Problem) {
+        try request.requireNoCoding()
+        let field = request.fields["Content-Type"] ?? ""
+        switch field.part(before: ";").withoutOuterSpace.lowercased() {
+        case "application/x-ndjson", "application/ndjson", "application/jsonl",
+            "application/octet-stream", "application/x-www-form-urlencoded", "":
+            break
+        case let type: throw .unsupportedMediaType(type, accepted: ["application/x-ndjson"])
+        }
+    }
+
+    /// Refuses a line whose options differ from those of the batch.
+    private func check(_ message: SendRequest) throws(Problem) {
+        func sharedOption(_ name: String) -> Problem {
+            .invalidRequest(
+                field: name,
+                reason: "\(name) holds for the whole batch; write it as the parameter ?\(name)=."
+            )
+        }
+        guard message.timeout == timeout else { throw sharedOption("timeout") }
+        guard message.wait == wait || wait == nil && message.wait == .sent && !durable else {
+            throw sharedOption("wait")
+        }
+        // The outbox and the lane would overtake each other.
+        guard message.durable == durable else {
+            throw .invalidRequest(
+                field: "durable",
+                reason: "A batch is durable as a whole or not at all; send two batches."
+            )
+        }
+    }
+
+    /// Returns a message for each line; owners and nearest members are looked up now.
+    func messages(by access: NodeAccess) throws(Problem) -> [BatchMessage] {
+        var messages: [BatchMessage] = []
+        messages.reserveCapacity(lines.count)
+        var previous: (named: SendRecipients, members: Recipients)?
+        var comparisons = 0
+        for line in lines {
+            do throws(Problem) {
+                let members: Recipients
+                if let previous, line.recipients.isSameChoice(as: previous.named) {
+                    members = previous.members
+                } else {
+                    members = try line.recipients.members(by: access)
+                    if line.recipients.isLookedUp {
+                        previous = (line.recipients, members)
+                        comparisons += access.node.snapshot.members.count
+                        guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
+                    }
+                }
+                messages.append(BatchMessage(line.payload, to: members, reliable: line.reliable))
+            } catch {
+                throw error.inLine(line.number)
+            }
+        }
+        return messages
+    }
+}
+
+extension SendRecipients {
+    /// Whether every member is compared to find the recipients.
+    fileprivate var isLookedUp: Bool { if case .members = self { false } else { true } }
+
+    /// Whether both are looked up with the same result; keys are compared by their bytes.
+    fileprivate func isSameChoice(as other: SendRecipients) -> Bool {
+        switch (self, other) {
+        case (.owner(let ours), .owner(let theirs)): ours.utf8.elementsEqual(theirs.utf8)
+        case (.chosen(let ours), .chosen(let theirs)): ours == theirs
+        default: false
+        }
+    }
+}

@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import Determinism
+import Membership
+import Messaging
+import Reactor
+import Wire
+
+/// The copies of one batch for one recipient, which leave in their order.
+///
+/// A lane takes as many as it has room for. Any other copy goes alone, after all earlier ones have
+/// arrived, because streams that are open at once overtake each other.
+final class BatchQueue {
+    private struct Copy {
+        /// The index of its message in the batch.
+        let message: Int
+        var status: DeliveryStatus = .queued
+        /// Whether the lane has reported the status, so that `sent` is not the last one.
+        var isConfirmable: Bool = false
+    }
+
+    private enum Activity {
+        /// Can go to any other; the queue stays here while earlier copies are on the lane.
+        case idle
+        /// `LaneBatches` calls `fill(_:)` when the lane has room. Can go to idle.
+        case waitingForLane
+        /// The copy before `next` is on a stream, or in a packet. Can go to idle.
+        case sendingAlone
+        /// A timer goes on. Can go to idle.
+        case paused
+    }
+
+    /// Messages to the node itself in one turn.
+    private static let localPerTurn: Int = 256
+    /// How long to wait for room among the streams, or in the node's own inbox.
+    private static let retryPause: Duration = .milliseconds(5)
+
+    private unowned let node: NodeLoop
+    private let member: Membership.Member
+    /// `nil` once the sender has its answer, so that a silent recipient holds no other's payloads.
+    private var batch: OutgoingBatch?
+    private var copies: [Copy] = []
+    /// The results of the copies that have failed, by their position.
+    private var failures: [Int: Delivery] = [:]
+    /// The position of the first copy that has not begun.
+    private var next: Int = 0
+    /// Copies that have not come as far as the sender waits for.
+    private var incomplete: Int = 0
+    private var isDone: Bool = false
+    private var activity: Activity = .idle
+    private weak var peer: PeerLane?
+    /// The unacknowledged copies on the lane, which are those just before `next`.
+    private var onLane: Deque<(frame: UInt64, bytes: Int)> = []
+    /// How many of these the peer's system has received.
+    private var sentOnLane: Int = 0
+
+    init(for member: Membership.Member, on node: NodeLoop) {
+        self.member = member
+        self.node = node
+    }
+
+    var count: Int { copies.count }
+    /// Copies on the lane that the peer has not acknowledged.
+    var unacknowledged: Int { onLane.count }
+
+    func append(_ message: Int) { copies.append(Copy(message: message)) }
+
+    func start(in batch: OutgoingBatch) {
+        self.batch = batch
+        incomplete = copies.count
+        advance()
+    }
+
+    // MARK: The next copy
+
+    private func advance() {
+        guard case .idle = activity, let batch, !batch.isEnding, next < copies.count,
+            node.loop.now < batch.deadline
+        else { return }
+        let message = batch.messages[copies[next].message]
+        var recipient = recipient(of: message)
+        if case .lane = recipient.path {
+            if let peer = node.participant.member(member.name).flatMap(node.lanes.peer) {
+                (self.peer, activity) = (peer, .waitingForLane)
+                peer.batches.add(self)
+                return peer.touch()
+            }
+            recipient = recipient.byStream
+        }
+        guard onLane.isEmpty else { return }
+        if case .local = recipient.path { return deliverLocally(batch) }
+        guard node.sender.hasRoom(for: [recipient], bytes: message.payload.count) else {
+            return pause(for: Self.retryPause)
+        }
+        sendAlone(message, to: recipient, until: batch.deadline)
+    }
+
+    /// Returns the recipient's present address and path; a member that is gone gets no new lane.
+    private func recipient(of message: BatchMessage) -> OutgoingMessage.Recipient {
+        let present = node.participant.member(member.name)
+        let recipient = node.sender.recipient(
+            present ?? member,
+            bytes: message.payload.count,
+            reliable: message.reliable
+        )
+        guard case .lane = recipient.path, present == nil || present?.state == .left else {
+            return recipient
+        }
+        return recipient.byStream
+    }
+
+    /// Goes on in a later turn, so that a long batch does not hold up the node's thread.
+    private func pause(for time: Duration = .zero) {
+        guard case .idle = activity, next < copies.count else { return }
+        activity = .paused
+        node.loop.schedule(at: node.loop.now + time) { [weak self] in
+            self?.activity = .idle
+            self?.advance()
+        }
+    }
+
+    private func sendAlone(
+        _ message: BatchMessage,
+        to recipient: OutgoingMessage.Recipient,
+        until deadline: Instant
+    ) {
+        let position = next
+        next += 1
+        activity = .sendingAlone
+        var order = SendOrder(to: message.recipients, payload: message.payload)
+        order.timeout = deadline - node.loop.now
+        order.isOrdered = true
+        node.sender.start(order, to: [recipient]) { [self] deliveries in
+            activity = .idle
+            if let failure = deliveries[0].failure {
+                failures[position] = delivery(position, .failed, failure, by: recipient.path)
+            }
+            copies[position].status = deliveries[0].status
+            incomplete -= 1
+            pause()
+            reportIfDone()
+        }
+    }
+
+    private func deliverLocally(_ batch: OutgoingBatch) {
+        guard node.delegate?.hasRoomForMessages ?? true else { return pause(for: Self.retryPause) }
+        for position in next..<min(copies.count, next + Self.localPerTurn) {
+            let payload = batch.messages[copies[position].message].payload
+            node.dispatcher.deliver(payload, from: nil, by: .local)
+            node.sender.count(sent: 1, bytes: payload.count, by: .local)
+            copies[position].status = .sent
+            next += 1
+            incomplete -= 1
+        }
+        pause()
+        reportIfDone()
+    }
+
+    // MARK: The lane
+
+    /// Queues copies on a lane, up to half of its limits: single messages and calls keep the rest.
+    ///
+    /// - Returns: the frames of these copies, and whether further ones wait for room.
+    func fill(_ lane: inout Lane) -> (frames: ClosedRange<UInt64>?, wantsMore: Bool) {
+        let messages = batch?.messages ?? []
+        let (first, start) = (lane.lastNumber + 1, next)
+        let (frameLimit, byteLimit) = (lane.settings.queueFrames / 2, lane.settings.queueBytes / 2)
+        var (position, wantsMore) = (start, false)
+        while position < copies.count {
+            let message = messages[copies[position].message]
+            let bytes = message.payload.count
+            guard message.reliable, bytes <= LaneLimits.messageBytes else { break }
+            let held = lane.held
+            guard held.frames < frameLimit, held.bytes + bytes <= byteLimit,
+                let frame = try? lane.send(message.payload)
+            else {
+                wantsMore = true
+                break
+            }
+            onLane.append((frame, bytes))
+            position += 1
+        }
+        next = position
+        node.lanes.counts.messagesSent += UInt64(position - start)
+        if !wantsMore { activity = .idle }
+        return (position > start ? first...lane.lastNumber : nil, wantsMore)
+    }
+
+    /// Notes that the peer's system has received every frame up to this one.
+    func sent(through frame: UInt64) {
+        noteSent(through: frame)
+        reportIfDone()
+    }
+
+    private func noteSent(through frame: UInt64) {
+        var (end, bytes) = (sentOnLane, 0)
+        while end < onLane.count, onLane[end].frame <= frame {
+            bytes += onLane[end].bytes
+            end += 1
+        }
+        note(.sent, for: sentOnLane..<end, completes: .sent)
+        node.sender.count(sent: end - sentOnLane, bytes: bytes, by: .lane)
+        sentOnLane = end
+    }
+
+    /// Notes that the peer holds the messages of every frame up to this one.
+    func acknowledged(through frame: UInt64) {
+        noteSent(through: frame)
+        let count = onLane.firstIndex { $0.frame > frame } ?? onLane.count
+        note(.delivered, for: 0..<count, completes: .delivered)
+        node.lanes.counts.messagesAcknowledged += UInt64(count)
+        onLane.removeFirst(count)
+        sentOnLane -= count
+        if onLane.isEmpty { pause() }
+        reportIfDone()
+    }
+
+    /// Sets the status of the copies at these indices of `onLane`.
+    private func note(_ status: DeliveryStatus, for range: Range<Int>, completes: Confirmation) {
+        guard let batch else { return }
+        let first = next - onLane.count
+        for position in first + range.lowerBound..<first + range.upperBound {
+            copies[position] = Copy(
+                message: copies[position].message,
+                status: status,
+                isConfirmable: true
+            )
+        }
+        if batch.confirm == completes { incomplete -= range.count }
+    }
+
+    /// Fails the copies that a lane has written before it ended; the others take another path.
+    func laneEnded(_ lane: Lane) {
+        if case .waitingForLane = activity { activity = .idle }
+        while batch?.isEnding == false, let last = onLane.last, !lane.wasWritten(last.frame) {
+            onLane.removeLast()
+            next -= 1
+        }
+        failOnLane(from: 0)
+        peer = nil
+        pause()
+        reportIfDone()
+    }
+
+    /// Fails the copies from this index of `onLane` on, which may have arrived.
+    private func failOnLane(from start: Int) {
+        let first = next - onLane.count
+        for index in start..<onLane.count {
+            let wasSent = index < sentOnLane
+            fail(first + index, .unconfirmed, by: .lane, after: wasSent ? .sent : .queued)
+            if !wasSent || batch?.confirm == .delivered { incomplete -= 1 }
+        }
+        (onLane, sentOnLane) = ([], 0)
+    }
+
+    // MARK: The end
+
+    /// Fails the copies that are not written; written ones stay pending, unless the node stops.
+    func end(with failure: DeliveryFailure) {
+        guard let batch else { return }
+        if let peer {
+            while let last = onLane.last, peer.lane.withdraw(last.frame) {
+                onLane.removeLast()
+                next -= 1
+            }
+            peer.batches.remove(self, keepingThrough: onLane.last?.frame ?? 0)
+            peer.touch()
+        }
+        for position in next..<copies.count where failures[position] == nil {
+            let path = recipient(of: batch.messages[copies[position].message]).path
+            fail(position, failure, by: path, after: .queued)
+        }
+        if failure == .stopped { failOnLane(from: sentOnLane) }
+        incomplete = 0
+        // A stream ends by itself at the same deadline, and with the node.
+        if case .sendingAlone = activity { incomplete = 1 }
+        reportIfDone()
+    }
+
+    private func fail(
+        _ position: Int,
+        _ failure: DeliveryFailure,
+        by path: MessagePath,
+        after former: DeliveryStatus
+    ) {
+        let delivery = delivery(position, .failed, failure, by: path)
+        node.sender.count(delivery, after: former)
+        guard batch != nil else { return }
+        copies[position].status = .failed
+        failures[position] = delivery
+    }
+
+    private func reportIfDone() {
+        guard incomplete <= 0, !isDone else { return }
+        isDone = true
+        batch?.queueIsDone()
+    }
+
+    private func delivery(
+        _ position: Int,
+        _ status: DeliveryStatus,
+        _ failure: DeliveryFailure?,
+        by path: MessagePath
+    ) -> Delivery {
+        Delivery(
+            recipient: member.name.text,
+            path: path,
+            bytes: batch?.messages[copies[position].message].payload.count ?? 0,
+            elapsed: batch?.elapsed ?? .zero,
+            status: status,
+            isConfirmable: path == .lane,
+            failure: failure
+        )
+    }
+
+    /// Reports the copies; from now on the queue only counts what becomes of those on the lane.
+    func leaveBatch(addingTo result: inout BatchResult) {
+        let waitsForDelivery = batch?.confirm == .delivered
+        for (position, copy) in copies.enumerated() {
+            switch copy.status {
+            case .delivered:
+                result.sent += 1
+                result.delivered += 1
+            case .failed:
+                result.failed += 1
+                guard let delivery = failures[position] else { continue }
+                result.incomplete.append(.init(index: copy.message, delivery: delivery))
+            case .sent, .queued:
+                if case .sent = copy.status {
+                    result.sent += 1
+                    guard waitsForDelivery, copy.isConfirmable else { continue }
+                }
+                result.pending += 1
+                let delivery = delivery(position, copy.status, nil, by: .lane)
+                result.incomplete.append(.init(index: copy.message, delivery: delivery))
+            }
+        }
+        (batch, copies, failures) = (nil, [], [:])
+    }
+}
