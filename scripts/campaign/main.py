@@ -20,7 +20,8 @@ from pathlib import Path
 from cluster import NO_ANSWER, Cluster, Variant, until
 from faults import Episode, Faults
 from promises import (
-    Broadcasts, Calls, ConfirmedMessages, DurableMessages, Events, Keys, MemberLists, Promise)
+    Broadcasts, Calls, ConfirmedBatches, ConfirmedMessages, DurableBatches, DurableMessages, Events,
+    Keys, MemberLists, Promise)
 from readers import Handler, StreamReader
 
 VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
@@ -41,7 +42,8 @@ class Campaign:
         self.events = Events(cluster, readers, self.handler)
         self.promises: list[Promise] = [
             kind(cluster, readers)
-            for kind in (ConfirmedMessages, DurableMessages, Broadcasts, Calls)
+            for kind in (ConfirmedMessages, DurableMessages, ConfirmedBatches, DurableBatches,
+                         Broadcasts, Calls)
         ] + [self.events, self.lists, self.keys]
         self.episodes = self.failures = 0
 

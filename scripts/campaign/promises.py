@@ -11,6 +11,7 @@ import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 
 from cluster import NO_ANSWER, Cluster, Node
 from faults import Episode
@@ -53,9 +54,9 @@ class Promise:
                 text = f"{self.name}.{node.name}.{number}"
                 order = Accepted(text, node.name, time.monotonic(), others[number % len(others)])
                 try:
-                    if self.is_active.is_set() and self.request(node, order):
-                        self.accepted.append(order)
-                        self.count += 1
+                    accepted = self.requests(node, order) if self.is_active.is_set() else []
+                    self.accepted.extend(accepted)
+                    self.count += len(accepted)
                 except NO_ANSWER:
                     pass
             time.sleep(self.pause_seconds)
@@ -68,6 +69,10 @@ class Promise:
         for lock in self.locks:
             with lock:
                 pass
+
+    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+        """What the node has accepted of the requests that are made for one order."""
+        return [order] if self.request(node, order) else []
 
     def request(self, node: Node, order: Accepted) -> bool:
         """Whether the node has accepted it."""
@@ -122,11 +127,14 @@ class DurableMessages(ConfirmedMessages):
     name = "durable"
 
     def request(self, node: Node, order: Accepted) -> bool:
-        """Repeats the request under its idempotency key until the outcome is known."""
         body = {"to": order.recipient, "text": order.text, "durable": True}
+        return self.store(node, "/send", body, order.text)
+
+    def store(self, node: Node, path: str, body: dict[str, Any] | str, key: str) -> bool:
+        """Repeats the request under its idempotency key until the outcome is known."""
         while self.variant.has_data and self.is_active.is_set():
             try:
-                status, answer = node.ask("POST", "/send", body, key=order.text)
+                status, answer = node.ask("POST", path, body, key=key)
                 if status in (200, 202) or answer["code"] == "idempotency-key-interrupted":
                     return status in (200, 202)
             except NO_ANSWER:
@@ -138,6 +146,63 @@ class DurableMessages(ConfirmedMessages):
         yield from super().violations()
         for name, inbox in self.inboxes.items():
             yield from (f"{text} came late at {name}" for text in overtaken(inbox, self.accepted))
+
+
+def batch_for(order: Accepted, cluster: Cluster) -> tuple[list[Accepted], str]:
+    """The messages of a batch, for all other nodes in turn, and its body."""
+    name, sender, number = order.text.split(".")
+    others = sorted(cluster.names - {sender})
+    messages = [
+        Accepted(f"{name}.{sender}.{int(number) * 100 + line}", sender, order.at,
+                 others[line % len(others)])
+        for line in range(12)]
+    return messages, "\n".join(
+        json.dumps({"to": message.recipient, "text": message.text}) for message in messages)
+
+
+class ConfirmedBatches(ConfirmedMessages):
+    name = "batched"
+    pause_seconds = 0.7
+
+    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+        messages, body = batch_for(order, self.cluster)
+        status, answer = node.ask("POST", "/send/batch?wait=delivered&timeout=2s", body)
+        if status not in (200, 202):
+            return []
+        behind = {result["line"] for result in answer["results"]}
+        reached = [message for line, message in enumerate(messages, 1) if line not in behind]
+        # Without a lane, a line is as far as it can come when it is sent.
+        return reached if len(reached) == answer["delivered"] else []
+
+    def violations(self) -> Iterator[str]:
+        yield from super().violations()
+        for name, inbox in self.inboxes.items():
+            yield from (f"{text} came late at {name}" for text in overtaken(inbox, self.accepted))
+
+
+class DurableBatches(DurableMessages):
+    name = "durable-batched"
+    pause_seconds = 0.7
+
+    def __init__(self, cluster: Cluster, readers: dict[str, StreamReader]) -> None:
+        # The batches of which it is not known whether the node has stored them.
+        self.unclear: list[set[str]] = []
+        super().__init__(cluster, readers)
+
+    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+        messages, body = batch_for(order, self.cluster)
+        if self.store(node, "/send/batch?durable=true", body, order.text):
+            return messages
+        if self.variant.has_data:
+            self.unclear.append({message.text for message in messages})
+        return []
+
+    def violations(self) -> Iterator[str]:
+        yield from super().violations()
+        arrived = set().union(*self.inboxes.values())
+        for texts in self.unclear:
+            if texts & arrived and texts - arrived:
+                yield f"{min(texts - arrived)} is missing, but others of its batch have arrived"
 
 
 def overtaken(texts: list[str], accepted: list[Accepted]) -> Iterator[str]:
