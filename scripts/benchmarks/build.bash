@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Builds what is measured: pingd as packaged, and the Go and C programs beside it. Sourced; sets
-# pingd, gogateway, gomembers and bareloop.
+# pingd, gogateway, gomembers, gobatches and bareloop.
 
 source scripts/build.bash
 pingd=$(release_program pingd)
 gogateway=$release_folder/gogateway
 gomembers=$release_folder/gomembers
+gobatches=$release_folder/gobatches
 bareloop=$release_folder/bareloop
 gcc -O2 -Wall -Wextra -Werror -o "$bareloop" scripts/benchmarks/bareloop/main.c
 gopath=$(dpkg -L golang-github-hashicorp-memberlist-dev | sed -n 's#/src$##p' | head -n 1)
-for program in gogateway gomembers; do
+for program in gogateway gomembers gobatches; do
     GO111MODULE=off GOFLAGS='' GOPROXY=off GOPATH=$gopath \
-        go build -o "${!program}" "scripts/benchmarks/$program/main.go"
+        go build -o "${!program}" "scripts/benchmarks/$program"/*.go
 done

@@ -64,6 +64,16 @@ ROWS = [
         "rate", ratio_at_least=3),
     Row("the same, until on disk (Go: until sent)", "between", "stored-rate", "", "go", "rate",
         ratio_at_least=1),
+    Row("batches, delivered (other: one a request)", "batches", "delivered-rate", "", "pingd",
+        "single-rate", ratio_at_least=10),
+    Row("batches, delivered (NATS: not confirmed)", "batches", "delivered-rate", "", "nats",
+        "read-rate"),
+    Row("batches, read from memory", "batches", "read-rate", "", "nats"),
+    Row("batches, consumed (other: one a request)", "batches", "consumed-rate", "", "pingd",
+        "single-rate", ratio_at_least=5),
+    Row("batches, consumed (NATS: no fsync)", "batches", "consumed-rate", "", "nats"),
+    Row("batches, on two disks (NATS: no fsync)", "batches", "durable-rate", "", "nats",
+        at_least=50_000),
     Row("proxied GET of 1 KiB, p50 that it adds", "proxy", "added", "ms", at_most=0.3),
     Row("proxied GET of 1 KiB, per second", "proxy", "rate", "", "nginx", ratio_at_least=0.5),
     Row("proxied GET of 1 KiB, p99", "proxy", "p99", "ms", "nginx"),
@@ -117,7 +127,7 @@ ROWS = [
 # What is better when it is more; of everything else less is.
 GAINS = ("rate", "pings")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
-         "tenth": "a tenth of the size", "": ""}
+         "nats": "NATS", "tenth": "a tenth of the size", "": ""}
 
 
 def read(path: str) -> Taken:
