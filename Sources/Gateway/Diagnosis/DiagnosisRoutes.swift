@@ -9,7 +9,12 @@ struct DiagnosisRoutes: Sendable {
     private let foreign: ForeignViews
     private let examination: SelfExamination
 
-    init(_ access: NodeAccess, _ parts: GatewayParts, counts: NamedCounts, _ settings: GatewaySettings) {
+    init(
+        _ access: NodeAccess,
+        _ parts: GatewayParts,
+        counts: NamedCounts,
+        _ settings: GatewaySettings
+    ) {
         foreign = ForeignViews(access, settings.envelope)
         examination = SelfExamination(
             access: access,
@@ -27,7 +32,12 @@ struct DiagnosisRoutes: Sendable {
         let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
         StatusRoute(examination: examination, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
-        let doctor = Doctor(examination: examination, views: exchange, trials: trials, foreign: foreign)
+        let doctor = Doctor(
+            examination: examination,
+            views: exchange,
+            trials: trials,
+            foreign: foreign
+        )
         DoctorRoute(doctor).add(to: &routes)
         NodesRoute(access: examination.access).add(to: &routes)
     }

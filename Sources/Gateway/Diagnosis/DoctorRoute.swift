@@ -27,7 +27,11 @@ final class DoctorRoute: Sendable {
 
     private func examine(_ request: Request) throws(Problem) -> Handling {
         let query = try DoctorQuery(request)
-        let deadline = Deadline(query.timeout + Self.ownTimeout, or: .nodeNotReached, cancelsWork: true)
+        let deadline = Deadline(
+            query.timeout + Self.ownTimeout,
+            or: .nodeNotReached,
+            cancelsWork: true
+        )
         return .task(deadline) { [self] () async throws(Problem) in
             var body = try await run(within: query.timeout).value.get()
             if !query.showsLinks { body.links = nil }

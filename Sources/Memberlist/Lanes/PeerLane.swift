@@ -36,8 +36,8 @@ final class PeerLane: DeadlineHandler {
     /// Messages wait: the member may come back.
     var losesCallsWithConnection = false
     private(set) var isDropped = false
-    /// When the peer last confirmed a message, or the first one after that was queued.
-    private var progressAt: Instant = .origin
+    /// Since when messages have waited without a confirmation; `nil` if no message waits.
+    private(set) var waitingSince: Instant?
     private var isTouched = false
     private var armed: (timer: TimerID, at: Instant)?
 
@@ -66,8 +66,6 @@ final class PeerLane: DeadlineHandler {
     /// Whether no message and no call of either node is under way on the lane.
     var isIdle: Bool { hasNoWork && lane.isIdle }
 
-    /// Since when messages have waited without a confirmation; `nil` if no message waits.
-    var waitingSince: Instant? { messages.isEmpty && batches.isEmpty ? nil : progressAt }
     /// Whether the peer's system may still lack a message.
     var hasUnsent: Bool { messages.hasUnsent || batches.hasUnsent }
 
@@ -95,6 +93,7 @@ final class PeerLane: DeadlineHandler {
         if losesCallsWithConnection, lane.current == nil { loseCalls() }
         let now = pool.now
         batches.fill(&lane)
+        waitingSince = messages.isEmpty && batches.isEmpty ? nil : waitingSince ?? now
         if let due = lane.nextDeadline, due <= now { handle(lane.advance(to: now), from: nil) }
         while let first = stalled.first, first.retry(at: now) { stalled.removeFirst() }
         for socket in sockets where !isDropped {
@@ -168,7 +167,6 @@ final class PeerLane: DeadlineHandler {
 
     /// Queues one copy of a message, if the lane has room.
     func send(_ copy: MessageCopy) throws(LaneSendError) {
-        if waitingSince == nil { progressAt = pool.now }
         messages.append(copy, frame: try lane.send(copy.message.payload))
         touch()
     }
@@ -182,7 +180,7 @@ final class PeerLane: DeadlineHandler {
     /// The peer holds the messages of every frame up to this one.
     private func acknowledged(through frame: UInt64) {
         let copies = messages.removeAcknowledged(through: frame)
-        progressAt = pool.now
+        waitingSince = nil
         pool.counts.messagesAcknowledged += UInt64(copies.count)
         for copy in copies { copy.update(.delivered) }
         batches.acknowledged(through: frame)
