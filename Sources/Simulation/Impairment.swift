@@ -65,7 +65,7 @@ struct ModelledConnection {
     private(set) var roundTrip: Duration?
     private(set) var isRefused: Bool = false
 
-    /// - Parameter limit: the time after which the dialer gives up.
+    /// The dialer gives up after `limit`.
     init(from: Int, to: Int, limit: Duration) {
         (self.from, self.to, self.limit) = (from, to, limit)
     }

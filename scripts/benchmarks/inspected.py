@@ -148,20 +148,22 @@ class Members:
 
 
 def measure(what, command, answers, rounds):
-    """Prints the median of the seconds, and the greatest resident memory."""
-    seconds, kibibytes = [], []
+    """Prints the medians of time and CPU time, and the greatest resident memory."""
+    seconds, cpu, kibibytes = [], [], []
     for _ in range(rounds):
         begin = time.monotonic()
         # GNU time, because a child of this program would begin with this program's memory.
-        done = subprocess.run(["time", "--quiet", "--format=%M"] + command, capture_output=True,
-                              check=False)
+        done = subprocess.run(["time", "--quiet", "--format=%U %S %M"] + command,
+                              capture_output=True, check=False)
         seconds.append(time.monotonic() - begin)
-        kibibytes.append(int(done.stderr))
+        user, system, memory = map(float, done.stderr.split())
+        cpu.append(user + system)
+        kibibytes.append(memory)
         report = json.loads(done.stdout)
         if (report["verdict"], report["answered"]) != ("well", answers):
             sys.exit(f"{what}: {report['unchecked']} {report['findings'][:1]}")
-    print(f"{what:58} {statistics.median(seconds):7.2f} s {max(kibibytes) / 1024:6.1f} MiB",
-          flush=True)
+    print(f"{what:58} {statistics.median(seconds):7.2f} s, {statistics.median(cpu):6.2f} s of CPU,",
+          f"{max(kibibytes) / 1024:5.1f} MiB", flush=True)
 
 
 def main():

@@ -143,7 +143,7 @@ struct DoctorReport: Sendable {
 }
 
 extension LinkBody {
-    /// - Parameter state: `nil` if the trial is too doubtful to count.
+    /// `state` is `nil` if the trial is too doubtful to count.
     fileprivate init(_ link: Link, _ trial: LinkTrial, _ state: LinkState?) {
         // TCP has a round trip also to the kernel of a process that hangs.
         let isAnswered = trial.roundTrip != nil || trial.connection == .answered

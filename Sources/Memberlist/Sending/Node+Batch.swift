@@ -87,13 +87,13 @@ public struct BatchResult: Sendable, Equatable {
     public internal(set) var delivered: Int = 0
     /// Copies that are not sent again.
     public internal(set) var failed: Int = 0
-    /// Copies that had not come as far as asked when the time was over. They may still arrive.
+    /// Copies that had not come as far as asked when the time was over; they may still arrive.
     public internal(set) var pending: Int = 0
     /// The failed and the pending copies, in the order of their messages.
     public internal(set) var incomplete: [Incomplete] = []
 }
 
-/// Why a batch has no result. Nothing was sent, unless the task was cancelled.
+/// Why a batch has no result; nothing was sent, unless the task was cancelled.
 public enum BatchError: Error, Sendable, Equatable {
     /// The message at this index cannot be sent.
     case invalidMessage(index: Int, SendError)

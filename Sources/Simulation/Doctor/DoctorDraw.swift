@@ -41,7 +41,7 @@ package struct DoctorDraw: Sendable {
 
     /// - Parameters:
     ///   - seed: determines everything.
-    ///   - faults: 0, 1 or 2; half of the clusters without a fault have a rolling restart.
+    ///   - count: the faults, 0 to 2; half of the clusters without one have a rolling restart.
     ///   - most: the largest number of members, at least 5.
     package init(seed: UInt64, faults count: Int, members most: Int) {
         var random = SplitMix64(seed: seed)
