@@ -481,7 +481,9 @@ paths:
                     address: 127.0.0.1:7947
                     incarnation: 1
                     cause: process-ended
-                    summary: 'node2 is dead: its machine answers, but no program listens at port 7947.'
+                    summary: >-
+                      node2 is dead: port 7947 refuses connections; the program has ended, or a
+                      firewall rejects them.
                     evidence:
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: ping
@@ -490,7 +492,7 @@ paths:
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: tcp-ping
                         result: refused
-                        text: 'Its machine refused the TCP connection: no program listens at the port.'
+                        text: The TCP connection was refused.
                 last: 1795341603120002
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -2366,8 +2368,11 @@ paths:
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
                     summary: >-
-                      db-1 is dead: its machine answers, but no program listens at port 7946.
-                    advice: Start db-1 on 10.0.0.7 again; the end of its log shows why it stopped.
+                      db-1 is dead: port 7946 refuses connections; the program has ended, or a
+                      firewall rejects them.
+                    advice: >-
+                      If db-1 does not run on 10.0.0.7, read the end of its log and start it; if it
+                      runs, open port 7946 in the firewall.
                     evidence:
                       - A ping over UDP got no answer.
                       - web2 was asked to ping it, and got no answer either.

@@ -275,7 +275,7 @@ import Testing
         #expect(expired.status == 502 && expired.results?.map(\.code) == ["expired", "expired"])
         let id = try #require(expired.id)
         try eventually("a receipt") {
-            var (place, content): (UInt64, [UInt8]) = (0, [])
+            var (place, content) = (one.served.feed.start(after: 0).place, [UInt8]())
             _ = one.served.feed.read(from: &place, .all, into: &content, room: 100_000)
             return String(decoding: content, as: UTF8.self).contains(#""id":"\#(id).2""#)
         }

@@ -116,7 +116,7 @@ import Testing
             .noSuchConsumer("a"),
             .noSuchDeadLetter(1), .tooManyConsumers(1), .tooManyWaiting,
             .outboxFull(messages: 1, bytes: 1), .notReadable("a"), .answerTooLarge("a", limit: 1),
-            .tooManyReads, .doctorIsBusy, .tooManyQueries(limit: 1),
+            .tooManyCopies, .tooManyReads, .doctorIsBusy, .tooManyQueries(limit: 1),
             .serf(.tooLong(bytes: 3, limit: 1), payloadBytes: 1),
         ] + ofServer + ofCalls
 

@@ -36,6 +36,7 @@ enum ProblemAdvice {
         "not-found": "update pingd, or check --url",
         "not-permitted": "use a token that permits it, with --token-file",
         "outbox-full": "see with pingctl members which recipients are away",
+        "only-observing": "ask a node that is a member, with --url",
         "payload-too-large": "send less data",
         "proxy-not-allowed": "see pingd --proxy-methods and --proxy-path on that node",
         "shutting-down": "ask another node with --url",
