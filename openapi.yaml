@@ -4325,7 +4325,7 @@ components:
       type: string
       description: >-
         `wrong`: a finding is an error or a warning. `unknown`: nothing was found, but something
-        could not be checked. `well`: everything was checked, and nothing was found.
+        could not be checked. `well`: all that was asked has answered, and nothing was found.
       enum: [well, wrong, unknown]
     Finding:
       type: object

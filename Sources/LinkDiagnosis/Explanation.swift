@@ -118,7 +118,7 @@ package struct Explanation: Sendable {
         let (failing, working) = (graph.failing(member), graph.working(member))
         guard !failing.isEmpty, working.count * 4 <= failing.count else { return false }
         let isAccused = failing.contains { states[Link(from: $0, to: member)]?.cause != nil }
-        if isAccused { return true }
+        if isAccused { return !isOneOfTwo(member) }
         // Only the member's own word is known. It is at fault if all others failed it alike.
         let own = failing.compactMap { states[Link(from: member, to: $0)] }
         var causes = Set(own.compactMap(\.cause).filter { !$0.isHearsay }.map(\.family))
@@ -126,6 +126,15 @@ package struct Explanation: Sendable {
         if causes.count > 1 { causes.remove(.flapping) }
         return working.isEmpty && own.count > 1 && causes.count == 1 && causes != [.unresponsive]
             && Self.coincide(own.compactMap(\.since))
+    }
+
+    /// Whether the member and one other fail with each other, and no third shows which is at fault.
+    private func isOneOfTwo(_ member: String) -> Bool {
+        guard graph.failing(member).count == 1, let other = graph.failing(member).first else {
+            return false
+        }
+        return states[Link(from: member, to: other)] != nil && graph.working(other).isEmpty
+            && graph.failing(other).count == 1
     }
 
     /// The most failing links first; then the member with the most accusers, and not the asker.
@@ -159,7 +168,8 @@ package struct Explanation: Sendable {
         for pair in graph.failingPairs {
             let links = failingLinks([pair])
             let cause = Self.cause(of: links.compactMap { states[$0]?.cause })
-            add(.pair(links.first { states[$0]?.cause == cause } ?? pair), links)
+            let alike = links.filter { states[$0]?.cause == cause }
+            add(.pair(alike.first { $0.from == asker } ?? alike.first ?? pair), links)
         }
     }
 

@@ -195,6 +195,12 @@ extension RealPrograms {
                     "--proxy-listen", "127.0.0.1:\(proxyPort)",
                 ]
             )
+            // A browser does not ask again after a 502.
+            try eventually("the application to answer", within: .seconds(60)) {
+                let target = "http://any:s3cret@127.0.0.1:\(proxyPort)/proxy/node1/"
+                return try TestProgram(installed: "curl").run(["--silent", "--fail", target]).status
+                    == 0
+            }
             let page = try BrowserPage()
             // The dashboard has the token in this very tab.
             try page.go(to: node.url)

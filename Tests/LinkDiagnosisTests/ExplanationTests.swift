@@ -54,10 +54,10 @@ import Testing
         #expect(Self.explain(outgoing) == ["b mtu-black-hole"])
     }
 
-    @Test func `one failing link is a fault of the pair, and of two members of the other one`() {
+    @Test func `one failing link is a fault of the pair, also if there is no third member`() {
         let links = Self.links("abc") { $0 == "b" && $1 == "c" ? .lossy : nil }
         #expect(Self.explain(links) == ["b-c lossy-link"])
-        #expect(Self.explain(Self.links("ab") { _, _ in .lossy }) == ["b lossy-link"])
+        #expect(Self.explain(Self.links("ab") { _, _ in .lossy }) == ["a-b lossy-link"])
     }
 
     @Test func `two groups are one fault, whether the far one can be asked or not`() {

@@ -74,6 +74,38 @@ import Testing
         #expect(try run(["status"], try CannedServer(Self.status([Self.note]))).status == 0)
     }
 
+    @Test func `not known is exit code 2, and the matrix has each tested link`() throws {
+        var body = DoctorBody(
+            at: "2026-12-23T03:17:56.500Z",
+            asked: 2,
+            answered: 1,
+            silent: [],
+            findings: [],
+            unchecked: ["web2 did not answer the doctor."]
+        )
+        (body.pairsTested, body.pairs) = (1, 1)
+        let (all, some) = (LinkBody.Packets(sent: 24, lost: 0), LinkBody.Packets(sent: 24, lost: 6))
+        body.links = [("web1", "web2", "ok", all), ("web2", "web1", "lossy-link", some)].map {
+            LinkBody(
+                from: $0.0,
+                to: $0.1,
+                state: $0.2,
+                roundTripMilliseconds: 0.31,
+                smallPings: $0.3,
+                largePings: all,
+                segments: all,
+                connection: "answered",
+                bulk: "answered"
+            )
+        }
+        let server = try CannedServer(Self.json(body))
+        let outcome = try run(["doctor", "--links"], server)
+        #expect(outcome.status == 2 && server.requests[0].contains("links=true"))
+        let lines = outcome.output.split(separator: "\n").map { $0.split(separator: " ") }
+        #expect(outcome.output.hasPrefix("not known: 1 of 2 members answered, 1 of 1 pairs tested"))
+        #expect(lines.contains(["1", "web1", "0.3"]) && lines.contains(["2", "web2", "loss:25%"]))
+    }
+
     @Test func `what is wrong is named with its cause, since when, and what to do`() throws {
         let outcome = try run(["status"], try CannedServer(Self.status([Self.finding, Self.note])))
         #expect(outcome.status == 1)

@@ -135,7 +135,7 @@ struct DoctorReport: Sendable {
         if !conclusion.doubts.isEmpty {
             let links = conclusion.doubts.map { "from \($0.from) to \($0.to)" }
             sentences.append(
-                "Answers were late \(links.inWords); run the doctor again, with a longer timeout."
+                "Answers were late or missing \(links.inWords); ask again, with more time."
             )
         }
         return sentences

@@ -64,7 +64,8 @@ struct FaultReport: Sendable {
             state: known?.state ?? told?.state ?? .alive,
             since: 0,
             diagnosis: isMeasured ? measured : told?.diagnosis ?? measured,
-            evidence: evidence(of: fault, among: seen) + (accusers.count > 1 ? [agreement] : [])
+            evidence: evidence(of: fault, among: seen)
+                + (accusers.count > Self.shownTrials ? [agreement] : [])
         ).finding
     }
 

@@ -60,7 +60,7 @@ extension Problem {
     static let onlyObserving = Problem(
         .conflict,
         "only-observing",
-        "This gateway only observes its cluster (--observe); the request needs one that has joined."
+        "This node only observes its cluster (--observe); the request needs one that has joined."
     )
 
     /// No member is alive or suspect, not even this node.

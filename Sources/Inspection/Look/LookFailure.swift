@@ -58,8 +58,8 @@ package enum LookFailure: Error, Hashable, Sendable {
             "it closed the connection without an answer; check --label, --kind, and whether it "
                 + "needs TLS"
         case .silent:
-            "it took the connection and did not answer in time; check whether it needs TLS, or "
-                + "allow more time"
+            "it took the connection and did not answer in time; it may be stopped or slow, or it "
+                + "needs TLS"
         case .slow: "its answer did not end in time"
         case .tooLarge:
             "its answer has more than \(LookSettings.answerBytes >> 20) MiB or "

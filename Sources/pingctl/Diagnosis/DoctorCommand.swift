@@ -40,14 +40,16 @@ struct DoctorCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText(["timeout": connection.timeout.text, "links": links ? "true" : nil])
-        let answer = try node.askRecent(
-            "/doctor" + query.text,
-            for: DoctorBody.self,
-            waiting: GatewayClient.grace
-        )
+        let answer: GatewayClient.DecodedReply<DoctorBody>
+        do throws(PingctlError) {
+            let target = "/doctor" + query.text
+            answer = try node.askRecent(target, for: DoctorBody.self, waiting: GatewayClient.grace)
+        } catch .problem(let problem) where problem.field == "links" {
+            throw .outdated(node.server)
+        }
         session.show(answer.bytes, listing: "findings") {
             Self.report(answer.body, for: session.console)
-                + (answer.body.links.map { LinkMatrix($0).text(for: session.console) } ?? "")
+                + (links ? LinkMatrix(answer.body.links ?? []).text(for: session.console) : "")
         }
         return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
     }

@@ -45,14 +45,17 @@ struct LinkMatrix {
         let targets = isRoomy ? numbers.map { "TO " + $0 } : [String(numbers.compactMap(\.last))]
         var table = Table(header: ["#", "FROM"] + targets, isColoured: console.isColoured)
         var legend = Paragraphs(for: console)
-        legend.add(isRoomy ? "Times are round trips in ms; - was not tested." : letters)
+        legend.add(self.legend(isRoomy: isRoomy))
         return "\n" + table.rendered(rows) + legend.text
     }
 
-    private var letters: String {
-        let states = Set(links.map(\.state)).subtracting(["ok"]).sorted()
-        let meanings = states.map { ", \(Self.signs[$0]?.letter ?? "!") \($0)" }
-        return "One column for each member: . works, - not tested" + meanings.joined() + "."
+    private func legend(isRoomy: Bool) -> String {
+        let meanings = Set(links.map(\.state)).subtracting(["ok"]).sorted().map { state in
+            let sign = Self.signs[state] ?? (word: state, letter: "!")
+            return ", \(isRoomy ? sign.word : sign.letter): \(state)"
+        }
+        let start = isRoomy ? "Numbers: round trips in ms" : "A column for each member. Dot: works"
+        return start + ", -: not tested" + meanings.joined() + "."
     }
 
     private static func letter(of link: LinkBody?) -> String {
