@@ -88,6 +88,9 @@ package struct Explanation: Sendable {
             count = isolated.count
             for (_, _, _, member) in graph.members.map(rank).sorted(by: >) where isIsolated(member)
             {
+                // A member that fails it in another way than most has a fault of its own.
+                let odd = isAccused(member) ? [] : commonCause(of: member)?.odd ?? []
+                for other in odd where isIsolated(other) { isolated.append(take(other)) }
                 isolated.append(take(member))
             }
         } while isolated.count > count
@@ -117,15 +120,33 @@ package struct Explanation: Sendable {
     private func isIsolated(_ member: String) -> Bool {
         let (failing, working) = (graph.failing(member), graph.working(member))
         guard !failing.isEmpty, working.count * 4 <= failing.count else { return false }
-        let isAccused = failing.contains { states[Link(from: $0, to: member)]?.cause != nil }
-        if isAccused { return !isOneOfTwo(member) }
-        // Only the member's own word is known. It is at fault if all others failed it alike.
-        let own = failing.compactMap { states[Link(from: member, to: $0)] }
-        var causes = Set(own.compactMap(\.cause).filter { !$0.isHearsay }.map(\.family))
+        if isAccused(member) { return !isOneOfTwo(member) }
+        // Only the member's own word is known. It is at fault if most others failed it alike.
+        guard working.isEmpty, let (family, odd) = commonCause(of: member) else { return false }
+        let alike = failing.subtracting(odd).compactMap { states[Link(from: member, to: $0)] }
+        return alike.count > 1 && odd.count * 4 <= failing.count && family != .unresponsive
+            && Self.coincide(alike.compactMap(\.since))
+    }
+
+    /// The cause that most of the member's own links have, and the members with another one.
+    private func commonCause(of member: String) -> (family: MemberCause, odd: [String])? {
+        var byFamily: [MemberCause: [String]] = [:]
+        for other in graph.failing(member) {
+            guard let cause = states[Link(from: member, to: other)]?.cause, !cause.isHearsay
+            else { continue }
+            byFamily[cause.family, default: []].append(other)
+        }
         // If a fault ends between the rounds, the links that were tried again flap.
-        if causes.count > 1 { causes.remove(.flapping) }
-        return working.isEmpty && own.count > 1 && causes.count == 1 && causes != [.unresponsive]
-            && Self.coincide(own.compactMap(\.since))
+        if byFamily.count > 1 { byFamily[.flapping] = nil }
+        let most = byFamily.max {
+            ($0.value.count, $0.key.rawValue) < ($1.value.count, $1.key.rawValue)
+        }
+        guard let most else { return nil }
+        return (most.key, byFamily.filter { $0.key != most.key }.values.joined().sorted())
+    }
+
+    private func isAccused(_ member: String) -> Bool {
+        graph.failing(member).contains { states[Link(from: $0, to: member)]?.cause != nil }
     }
 
     /// Whether the member and one other fail with each other, and no third shows which is at fault.

@@ -67,6 +67,8 @@ package struct TrialSize: Equatable, Sendable {
     /// Pings over UDP that fill a packet.
     package let largePings: Int
     /// Segments in which one ping over TCP is sent, to count retransmissions.
+    ///
+    /// There are more of them than pings, because only one tester sees the loss of one direction.
     package let segments: Int
     /// When missing answers count as lost.
     package let limit: Duration
@@ -75,7 +77,7 @@ package struct TrialSize: Equatable, Sendable {
     ///   - isThorough: whether this is the second trial of a suspect link.
     ///   - limit: is cut to `longest`.
     package init(isThorough: Bool, limit: Duration) {
-        (smallPings, largePings, segments) = isThorough ? (64, 8, 64) : (24, 4, 32)
+        (smallPings, largePings, segments) = isThorough ? (64, 8, 128) : (24, 4, 64)
         self.limit = min(limit, Self.longest)
     }
 

@@ -88,6 +88,11 @@ import Testing
         #expect(Self.explain(links) == ["b unreachable", "c unreachable"])
     }
 
+    @Test func `a node with a fault of its own still names a member that fails in another way`() {
+        let links = Self.links("abcdef", testers: "a") { $1 == "f" ? .otherKey : .tcpBlocked }
+        #expect(Self.explain(links) == ["a tcp-blocked", "f other-key"])
+    }
+
     @Test func `two faults are two findings`() {
         let links = Self.links("abcde", testers: "abcd") { from, to in
             to == "e" ? .unresponsive : Set([from, to]) == ["a", "b"] ? .slow : nil
