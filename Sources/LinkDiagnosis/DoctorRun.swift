@@ -139,7 +139,8 @@ package struct DoctorRun: Sendable {
         for link in Set(first.keys).union(second.keys).sorted() where counts(link) {
             let (trial, cause) = judge(link)
             trials[link] = trial
-            if cause != nil, isDoubtful(link, trial) {
+            let wasCut = [first[link], second[link]].contains { $0?.connectsLate == true }
+            if cause == nil ? wasCut : isDoubtful(link, trial) {
                 doubts.append(link)
             } else {
                 states[link] = state(cause, complaint: complaints[link])

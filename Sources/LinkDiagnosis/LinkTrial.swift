@@ -100,6 +100,8 @@ package struct LinkTrial: Equatable, Sendable {
     package var isHeard: Bool = false
     /// Whether the tester itself stood still for so long that answers may have seemed late.
     package var isStalled: Bool = false
+    /// Whether both connections were made only at a later attempt, which chance hardly explains.
+    package var connectsLate: Bool = false
     /// The ping that was sent in small segments.
     package var connection: ConnectionResult = .notTried
     /// The segments of that ping; a retransmission counts as lost.

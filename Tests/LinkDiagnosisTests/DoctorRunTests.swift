@@ -90,6 +90,12 @@ import Testing
         #expect(Self.conclude(late, late).faults == [] && Self.conclude(late).doubts == [Self.link])
     }
 
+    @Test func `a link whose connections came only at a later attempt is not called well`() {
+        var late = Self.trial()
+        late.connectsLate = true
+        #expect(Self.conclude(late, Self.trial()).doubts == [Self.link])
+    }
+
     @Test func `a member without a trial is untried, unless it has left`() {
         var run = Self.run(members: 3)
         #expect(run.conclusion().untried == ["n1", "n2"])

@@ -119,7 +119,7 @@ extension LinkTrial {
             let micro = time.map { min(Int($0 / .microseconds(1)), Self.noTime - 1) } ?? Self.noTime
             return [16, 8, 0].map { UInt8(truncatingIfNeeded: micro >> $0) }
         }
-        let flags: UInt8 = (isHeard ? 1 : 0) | (isStalled ? 2 : 0)
+        let flags: UInt8 = (isHeard ? 1 : 0) | (isStalled ? 2 : 0) | (connectsLate ? 4 : 0)
         return numbers.map { UInt8(clamping: $0) } + [flags] + times
     }
 
@@ -140,6 +140,7 @@ extension LinkTrial {
         (small, large, segments) = (tallies[0], tallies[1], tallies[2])
         (connection, bulk) = (result(numbers[6]), result(numbers[7]))
         (isHeard, isStalled) = (numbers[8] & 1 != 0, numbers[8] & 2 != 0)
+        connectsLate = numbers[8] & 4 != 0
         (roundTrip, connectionRoundTrip) = (time(at: 9), time(at: 12))
     }
 }

@@ -96,6 +96,8 @@ private final class RunningTrial {
     private static let waiterLimit: Int = 256
     /// Bytes that the field of the padding needs beside its contents.
     private static let paddingOverhead: Int = 2
+    /// A little less than the second after which TCP repeats a handshake (RFC 6298 §2.1).
+    private static let secondAttempt: Duration = .milliseconds(900)
 
     let name: MemberName
     let endpoint: Endpoint
@@ -109,6 +111,7 @@ private final class RunningTrial {
     private var streams: [Bool: OutboundStream] = [:]
     private var waiters: [Promise<LinkTrial?>] = []
     private var timer: TimerID?
+    private var lateConnections: Int = 0
     private var isOver: Bool = false
 
     init(
@@ -218,6 +221,10 @@ private final class RunningTrial {
         let outcome = ConnectionResult(answer, isConnected: (stream?.bytesWritten ?? 0) > 0)
         node.counters[.streamBytesSent] += UInt64(stream?.bytesWritten ?? 0)
         node.counters[.streamBytesReceived] += UInt64(stream?.bytesRead ?? 0)
+        if let made = stream?.firstWrite, made - startedAt > Self.secondAttempt {
+            lateConnections += 1
+        }
+        result.connectsLate = lateConnections == 2
         if isBulk {
             result.bulk = outcome
         } else {

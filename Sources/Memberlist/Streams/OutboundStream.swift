@@ -58,7 +58,7 @@ final class OutboundStream: ReadinessHandler {
     private var deadline = Instant.distantFuture
     /// Set before the start, and only for a request that is answered.
     var pace: Pace?
-    private var firstWrite: Instant?
+    private(set) var firstWrite: Instant?
     private(set) var writes: Int = 0
     private(set) var bytesWritten = 0
     private(set) var bytesRead = 0
