@@ -19,7 +19,7 @@ package struct DoctorRun: Sendable {
         package let states: [Link: LinkState]
         /// Links that looked faulty, though too briefly to be sure.
         package let doubts: [Link]
-        /// Living members that were to be tried, and of which no link was.
+        /// Living members that the plan named as targets, but that are in no trial.
         package let untried: [String]
     }
 

@@ -46,7 +46,7 @@ package struct NetworkFault: Equatable, Sendable {
 /// A link that is missing from `links` is not known: it speaks neither for nor against a member.
 /// Each step removes the links that it explains:
 /// 1. A crash loop or a claimed name is a fault of that member, whatever else fails.
-/// 2. So are links of which nearly all fail. Several such members can be one group.
+/// 2. A member is at fault if nearly all its links fail. Several such members can be one group.
 /// 3. Two groups that work within and fail between each other are one partition.
 /// 4. A member with several failing links is at fault, and what is left lies between two.
 /// 5. Faults that only show over time are those of the member that most others complain of.

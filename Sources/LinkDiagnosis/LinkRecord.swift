@@ -180,7 +180,7 @@ package struct LinkRecord: Equatable, Sendable {
         return own >= Self.repetitions ? own : suspicions.count(at: now)
     }
 
-    /// Whether so many pings in a row are unanswered that UDP must be blocked.
+    /// Whether UDP counts as blocked: `blockedRun` pings in a row got no answer.
     package var isBlocked: Bool { unansweredRun >= Self.blockedRun }
 
     /// Whether answered and missed pings have alternated, and other ways got through meanwhile.

@@ -69,7 +69,7 @@ struct FaultReport: Sendable {
         ).finding
     }
 
-    /// A member that fails with all others, of which nothing else is known.
+    /// Describes a member whose links all fail, when only its own reports are known.
     private func ownWord(of name: String, _ fault: NetworkFault) -> FindingBody {
         let others = "\(fault.links.count) other members"
         let evidence = evidence(of: fault, among: fault.links)

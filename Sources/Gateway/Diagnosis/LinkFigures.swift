@@ -7,7 +7,7 @@ import LinkDiagnosis
 struct LinkFigures: Sendable {
     private var pings = PacketTally()
     private var segments = PacketTally()
-    /// Whether the pings are the probes of one node, of which only the latest may be lost.
+    /// Whether the pings are one node's latest probes, and not those of trials.
     private var areProbes: Bool = false
     private var roundTrip: Duration?
     private var probeTimeout: Duration?

@@ -74,7 +74,7 @@ struct Opinions<Key: Hashable & Sendable, Value: Opinion>: Sendable {
     }
 }
 
-/// A set of small numbers, each of which stands for an address that was asked.
+/// A set of asked addresses, stored by their indices.
 struct WitnessSet: Hashable, Sendable {
     /// Never ends in a zero, so that equal sets have equal words.
     private var words: [UInt64] = []

@@ -113,7 +113,7 @@ package struct DoctorDraw: Sendable {
         }
     }
 
-    /// The sets of members of which a finding may name one.
+    /// The sets of members that a right finding may name.
     private func sides(of fault: DrawnFault, _ answer: Answer) -> [Set<Int>] {
         if fault.isOfPair { return [fault.nodes.union(fault.others)] }
         let sides = fault.who == .group ? [fault.nodes, fault.others] : [fault.nodes]
