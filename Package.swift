@@ -41,7 +41,7 @@ let core: [Target] = [
     module("JSONText"),
     module("Wire"),
     module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
-    module("Membership", "Wire", "Determinism"),
+    module("Membership", "Wire", "Determinism", "TextForms"),
     module("LinkDiagnosis", "Determinism"),
     module("Serf", "Wire", "JSONText", "Determinism"),
     module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),

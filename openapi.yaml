@@ -667,7 +667,8 @@ paths:
                 members: [node7]
         '409':
           description: >-
-            `member-not-alive`: a named recipient is dead or has left. Nothing was sent.
+            `member-not-alive`: a named recipient is dead or has left. Nothing was sent. For some
+            seconds after a crash the message waits instead, in case the member restarts.
             `idempotency-key-in-flight`: the request with this key is still in progress.
             `idempotency-key-interrupted`: the node stopped during the request with this key, which
             may have been carried out. `no-journal`: durable messages need `--data-dir`.
@@ -791,7 +792,8 @@ paths:
 
         **The response** counts copies, one for each recipient of each line. `results` has only
         those that did not come as far as asked. A slow recipient delays the response; copies that
-        have not left when the `timeout` ends fail with `timed-out`.
+        have not left when the `timeout` ends fail with `timed-out`, or with `connection-refused`
+        if the member's port refuses.
 
         **`durable`** stores all lines in one commit. If the outbox is full, the request waits for
         room until its `timeout`. **`Idempotency-Key`** works as in `POST /send`.

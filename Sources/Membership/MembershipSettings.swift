@@ -37,6 +37,10 @@ package struct MembershipSettings: Sendable, Equatable {
     package var reportsEvidence = false
     /// Whether a ping to a suspect names the accusation (Lifeguard IV.C); off as above.
     package var accusesInPings = true
+    /// Whether members whose port refuses connections are declared dead at once (protocol §11.6).
+    ///
+    /// Not in memberlist; see `CrashCheck`.
+    package var detectsCrashes: Bool = false
 
     // MARK: Dissemination
 

@@ -43,6 +43,9 @@ package struct MembershipStatistics: Equatable, Sendable {
     /// Probes that were only answered over a stream, so packets get lost.
     package internal(set) var probesSavedByStream = 0
     package internal(set) var relaysServed = 0
+    /// Members that were checked for a crash, and those that this node has then declared dead.
+    package internal(set) var crashChecks: Int = 0
+    package internal(set) var crashes: Int = 0
     /// Probes whose ack came through another member, or after `probeTimeout`.
     package internal(set) var lateAcks = 0
     /// Probes answered directly and in time, and the sum of their round trips in nanoseconds.

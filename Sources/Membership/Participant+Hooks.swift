@@ -77,6 +77,8 @@ package struct ParticipantHooks: Sendable {
     package var refusesMerge: (@Sendable ([Member]) -> String?)?
     /// Makes the payload of an ack to a ping that came in a packet.
     package var ackPayload: (@Sendable () -> [UInt8])?
+    /// Says whether a member has lanes, so that its crash can be seen; without the hook all have.
+    package var hasLanes: (@Sendable (Member) -> Bool)?
 
     package init() {}
 }

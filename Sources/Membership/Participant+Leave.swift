@@ -40,9 +40,10 @@ extension Participant {
     package mutating func sendLeaveDirectly() -> [Output] {
         guard isLeaving, !leaveFinished else { return [] }
         let message = Dead(incarnation: local.incarnation, node: name, from: name).encoded()
-        for slot in pickMembers(settings.gossipNodes, where: { $0.state($1) == .alive }) {
-            sendPlain(message, to: table[slot])
-        }
+        let picked = pickMembers(settings.gossipNodes) { $0.state($1) == .alive }
+        // The watchers would take the end of this process for a crash.
+        let watchers = ring.watched.compactMap(table.slot).filter { !picked.contains($0) }
+        for slot in picked + watchers { sendPlain(message, to: table[slot]) }
         return drain()
     }
 

@@ -28,7 +28,11 @@ extension Participant {
         {
             awaited.streamAnswered = true
             self.probe?.stage = .awaitingRelays(awaited)
-        } else if !rejoinLostMember(answeringOn: stream) {
+        } else if let number = relays.endStream(stream, nil) {
+            _ = passOn(Ack(sequenceNumber: number))
+        } else if crashChecks.take(where: { $0.stream == stream }) == nil,
+            !rejoinLostMember(answeringOn: stream)
+        {
             refuseClaim(checkedBy: stream, at: now)
         }
         return drain()
@@ -45,6 +49,8 @@ extension Participant {
         at now: Instant
     ) -> [Output] {
         noteStream(stream, .failed(fault))
+        _ = relays.endStream(stream, fault)
+        continueCheck(dialling: stream, fault, at: now)
         _ = incarnationChecks.end(stream)
         _ = lostMembers.endQuestion(stream, fault == .stranger ? .stranger : .nobody)
         if fault == .local {
@@ -89,11 +95,13 @@ extension Participant {
 
     /// Removes members that were dead or left for `gossipToTheDeadTime` (protocol §8.7).
     private mutating func reap(at now: Instant) {
-        let retention = settings.gossipToTheDeadTime
+        let (retention, awaited) = (settings.gossipToTheDeadTime, awaited)
         let gone = table.remove { member in
-            (member.state == .dead || member.state == .left) && now - member.since > retention
+            (member.state == .dead || member.state == .left)
+                && now - (awaited[member.name] ?? member.since) > retention
         }
         for name in gone {
+            self.awaited.remove(name)
             accusationsRepeated.remove(name)
             outputs.append(.report(.reaped(name)))
         }

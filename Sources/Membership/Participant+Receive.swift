@@ -79,17 +79,41 @@ extension Participant {
             sourceNode: name
         )
         send(ping.encoded(), to: target, of: request.node)
+        if request.wantsStream { testify(about: request.node, at: target, relay, as: number) }
+    }
+
+    /// Tries the port of a member that the requester takes for crashed (protocol §11.6).
+    private mutating func testify(
+        about target: MemberName,
+        at endpoint: Endpoint,
+        _ relay: RelayTable.Relay,
+        as number: SequenceNumber
+    ) {
+        guard let member = table[target], member.endpoint == endpoint else { return }
+        if member.state == .left {
+            let leave = Dead(incarnation: member.incarnation, node: target, from: target)
+            return send(leave.encoded(), to: relay.requester, of: relay.requesterName)
+        }
+        guard mayCheck(member) else { return }
+        let stream = relays.mayOpenStream ? dial(member, number) : nil
+        relays.beginStream(stream, for: number)
+    }
+
+    /// Passes an ack on to the member that has asked for the ping; `false` if no member has.
+    mutating func passOn(_ ack: Ack) -> Bool {
+        guard let relay = relays.remove(ack.sequenceNumber) else { return false }
+        let answer = Ack(sequenceNumber: relay.sequenceNumber)
+        send(answer.encoded(), to: relay.requester, of: relay.requesterName)
+        return true
     }
 
     /// Handles an ack by its sequence number alone; the sender is not verified (protocol §5.8).
     private mutating func receive(_ ack: Ack, from source: Endpoint, at now: Instant) {
         if record != nil { noteAnswer(.ack, ack.sequenceNumber, from: source) }
-        if let relay = relays.remove(ack.sequenceNumber) {
-            let answer = Ack(sequenceNumber: relay.sequenceNumber)
-            send(answer.encoded(), to: relay.requester, of: relay.requesterName)
-        } else if probe?.sequenceNumber == ack.sequenceNumber {
+        if passOn(ack) { return }
+        if probe?.sequenceNumber == ack.sequenceNumber {
             receiveProbeAck(ack, at: now)
-        } else if !receivePingAck(ack, at: now) {
+        } else if !receivePingAck(ack, at: now), !endCheck(answeredBy: ack) {
             statistics.droppedUnawaitedAcks += 1
         }
     }
@@ -99,7 +123,7 @@ extension Participant {
         guard probe?.sequenceNumber == nack.sequenceNumber,
             case .awaitingRelays(var awaited)? = probe?.stage
         else {
-            statistics.droppedUnawaitedAcks += 1
+            if !continueCheck(with: nack) { statistics.droppedUnawaitedAcks += 1 }
             return
         }
         awaited.nacksReceived += 1
@@ -110,7 +134,7 @@ extension Participant {
     mutating func expireRelays(at now: Instant) {
         while let relay = relays.popExpired(at: now) {
             guard relay.wantsNack else { continue }
-            let nack = Nack(sequenceNumber: relay.sequenceNumber)
+            let nack = Nack(sequenceNumber: relay.sequenceNumber, isRefused: relay.isRefused)
             send(nack.encoded(), to: relay.requester, of: relay.requesterName)
         }
     }
@@ -128,8 +152,15 @@ struct RelayTable: Sendable {
         let sequenceNumber: SequenceNumber
         let wantsNack: Bool
         let expiresAt: Instant
+        /// Whether the target's port has refused a stream; `nil` if this node is no witness.
+        var isRefused: Bool?
     }
 
+    /// Streams that other members can make this node open between two of its probes.
+    private static let streamLimit: Int = 64
+
+    private var streams: [StreamID: SequenceNumber] = [:]
+    private var streamsLeft: Int = streamLimit
     private var waiting: [SequenceNumber: Relay] = [:]
     private var arrivals: [(number: SequenceNumber, expiresAt: Instant)] = []
     private var head = 0
@@ -142,6 +173,27 @@ struct RelayTable: Sendable {
     mutating func insert(_ relay: Relay, as number: SequenceNumber) {
         waiting[number] = relay
         arrivals.append((number, relay.expiresAt))
+    }
+
+    var mayOpenStream: Bool { streamsLeft > 0 }
+
+    mutating func allowStreams() { streamsLeft = Self.streamLimit }
+
+    /// Notes the stream of an indirect ping; without one, the nack says that nothing has refused.
+    mutating func beginStream(_ stream: StreamID?, for number: SequenceNumber) {
+        waiting[number]?.isRefused = false
+        guard let stream else { return }
+        streams[stream] = number
+        streamsLeft -= 1
+    }
+
+    /// Notes the end of a stream, which was answered if there is no `fault`.
+    ///
+    /// - Returns: the number of its indirect ping; `nil` if it was opened for something else.
+    mutating func endStream(_ stream: StreamID, _ fault: StreamFault?) -> SequenceNumber? {
+        guard let number = streams.removeValue(forKey: stream) else { return nil }
+        waiting[number]?.isRefused = fault == .refused
+        return number
     }
 
     /// Removes the indirect ping that an ack with this number answers.

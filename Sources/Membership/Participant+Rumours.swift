@@ -107,6 +107,7 @@ extension Participant {
         suspicions.drop(name)
         if !accusationsRepeated.isEmpty { accusationsRepeated.remove(name) }
         claims.remove(name)
+        awaited.remove(name)
         statistics.aliveAccepted += 1
         enqueueBroadcast(news)
         // A message without all version bytes keeps the versions that are known.
@@ -118,6 +119,7 @@ extension Participant {
             member.state = .alive
             member.since = now
         }
+        followInRing(slot)
         let new = table[slot]
         updateLostMembers(new, isDead: false, at: now)
         reportRefutation(by: new, after: old)
@@ -245,14 +247,15 @@ extension Participant {
         statistics.deadAccepted += 1
         enqueueBroadcast(message.encoded(), about: message.node, for: operation)
         let leaves = message.from == message.node
+        let former = table[slot]
         setState(of: slot, to: leaves ? .left : .dead, message.incarnation, at: now)
-        if !leaves, message.from != name {
-            report(.declaredDead(by: message.from), about: table[slot])
-        }
+        followInRing(slot)
+        noteDeath(of: former, by: message, at: now)
         outputs.append(.report(leaves ? .left(table[slot]) : .died(table[slot])))
         updateLostMembers(table[slot], isDead: !leaves, at: now)
         if leaves { returnGoodbye(message, to: table[slot], from: source) }
         scheduleClaimCheck(of: message.node, at: now)
+        if message.isRefused { replaceNeighbour(message.node, at: now) }
         // The last member that could still receive this node's leave message is gone.
         if isLeaving, !leaveFinished, message.node != name, !table.hasActivePeers {
             complete(.leave)

@@ -19,6 +19,7 @@ extension Cluster {
         case .cut(let cut, let from, let to): network.cut(cut, from: from, to: to)
         case .impair(let number, let impairment): network.impair(number, impairment)
         case .mend(let cut): network.mend(cut)
+        case .resetLanes(let node, let others): resetLanes(of: node, with: others)
         case .pause(let node): if nodes[node].isUp { nodes[node].isPaused = true }
         case .resume(let node): resume(node)
         case .slow(let node, let blocked, let open): slow(node, blocked: blocked, open: open)
@@ -120,6 +121,8 @@ package enum Fault: Equatable, Sendable {
     case impair(Int, Impairment)
     /// Ends the cuts and impairments of this number.
     case mend(Int)
+    /// The connections of the node's lanes with these others are reset.
+    case resetLanes(of: Int, with: Set<Int>)
     /// The process is stopped, as by SIGSTOP; messages wait in its sockets.
     case pause(Int)
     case resume(Int)
@@ -129,7 +132,7 @@ package enum Fault: Equatable, Sendable {
     case quicken(Int)
     /// The node's clock jumps ahead, as after the machine was suspended.
     case clockStep(Int, Duration)
-    /// The process ends without a leave.
+    /// The process ends without a leave: its connections close, and its port refuses.
     case crash(Int)
     /// A node that is down starts with its old name and address, and without any memory.
     case restart(Int)

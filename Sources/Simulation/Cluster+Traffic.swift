@@ -36,9 +36,11 @@ extension Cluster {
         case .deliver: checker.fail(number, at: now, "a message came that no member sent")
         case .observed(let evidence):
             counts.observations += 1
+            if evidence.fact == .crashed(by: nil) { countVerdict(on: evidence.endpoint) }
             nodes[number].links?.observe(evidence, at: now)
         case .probed(let report) where settings.measuresLinks:
             nodes[number].links?.probeEnded(report, at: now)
+        case .watch(let names): watch(names, by: number)
         case .broadcastEnded, .pingEnded, .probed:
             checker.fail(number, at: now, "\(output) was not asked for")
         }
@@ -178,6 +180,9 @@ extension Cluster {
             counts.streamsFailed += 1
             record(number, .dialFails, number)
             call(number) { $0.streamFailed(stream, fault, at: $1) }
+        case .laneEnds(let other, let life):
+            guard nodes[number].life == life else { return }
+            call(number) { $0.laneEnded(with: SimulatedNode.name(other), at: $1) }
         }
     }
 
@@ -273,6 +278,8 @@ enum IncomingTraffic {
     indirect case answer(StreamID, life: Int, StreamContent)
     /// The connection was refused, or the answer did not come in time.
     case streamEnds(StreamID, life: Int, StreamFault)
+    /// The connection of the lane to this node was closed or reset.
+    case laneEnds(Int, life: Int)
 }
 
 /// Something that a node sends.

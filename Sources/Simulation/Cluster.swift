@@ -192,6 +192,7 @@ extension Cluster {
     mutating func stop(_ number: Int, hasLeft: Bool) {
         let node = nodes[number]
         guard node.isUp else { return }
+        closeLanes(of: number)
         node.isUp = false
         node.hasLeft = hasLeft
         node.isPaused = false
@@ -273,6 +274,8 @@ package struct ClusterCounts: Equatable, Sendable {
     package internal(set) var deaths = 0
     /// Pieces of evidence; see `MembershipSettings.reportsEvidence`.
     package internal(set) var observations = 0
+    /// Verdicts of a crash on a process that has never ended; counted only with evidence.
+    package internal(set) var wrongCrashes: Int = 0
 
     package init() {}
 
@@ -315,6 +318,8 @@ package final class SimulatedNode {
     var outbox: [Transmission] = []
     /// Streams that the node has dialled and that have not ended.
     var openStreams: Set<StreamID> = []
+    /// The nodes to which this one keeps a lane.
+    var watched: [Int] = []
 
     /// A process that receives and sends only in short windows (see `Fault.slow`).
     struct Slowness {

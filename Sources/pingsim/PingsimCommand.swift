@@ -19,11 +19,13 @@ struct PingsimCommand: AsyncParsableCommand {
               pingsim replay --seed 7 --trace
               pingsim converge --nodes 30 100 1000 --plot news.svg
               pingsim converge --join --nodes 1000
+              pingsim crashes --nodes 16 100
               pingsim doctor --seeds 200 --faults 2
             """,
         subcommands: [
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
-            ConvergeCommand.self, DoctorScoreCommand.self,
+            ConvergeCommand.self, CrashesCommand.self, FalseDeathsCommand.self,
+            DoctorScoreCommand.self,
         ]
     )
 }

@@ -88,19 +88,22 @@ struct Proxied {
         _ body: (Proxied) async throws -> Void
     ) async throws {
         // Neither node takes the other for dead while it is busy, under a sanitizer for seconds.
+        // Neither watches the other, since dials that cross would count as lanes that have ended.
         let patience = 100
         let two = try await Station.start(
             "node2",
             proxy: settings,
             keys: keys,
-            suspicionMult: patience
+            suspicionMult: patience,
+            detectsCrashes: false
         )
         let one = try await Station.start(
             "node1",
             gateway: gateway,
             keys: keys,
             join: [two.node.boundAddress],
-            suspicionMult: patience
+            suspicionMult: patience,
+            detectsCrashes: false
         )
         try one.sees("node2")
         let stations = [one, two]

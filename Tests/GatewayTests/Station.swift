@@ -31,6 +31,7 @@ struct Station {
         lanes: Bool = true,
         serf: Bool = false,
         suspicionMult: Int = 3,
+        detectsCrashes: Bool = true,
         journal: JournalStore? = nil
     ) async throws -> Station {
         let logger = Logger.silent
@@ -42,6 +43,7 @@ struct Station {
         settings.profile.suspicionMult = suspicionMult
         settings.keys = keys
         settings.lanes = lanes
+        settings.detectsCrashes = detectsCrashes
         if serf {
             // With the two packets of the local profile, a query may miss one of three members.
             settings.profile.retransmitMult = 8

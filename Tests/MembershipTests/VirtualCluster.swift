@@ -195,7 +195,7 @@ struct VirtualCluster {
             digest = digest &* 31 &+ 7
             nodes[number].changes.append(change)
         case .finished(let operation): nodes[number].finished.append(operation)
-        case .deliver, .broadcastEnded, .pingEnded, .probed, .observed:
+        case .deliver, .broadcastEnded, .pingEnded, .probed, .observed, .watch:
             Issue.record("nobody asked for \(output)")
         }
     }

@@ -14,7 +14,7 @@ import Testing
         "JSONText": [],
         "Wire": [],
         "WireSecurity": ["Wire", "COpenSSL", "Glibc", "TextForms"],
-        "Membership": ["Wire", "Determinism"],
+        "Membership": ["Wire", "Determinism", "TextForms"],
         "LinkDiagnosis": ["Determinism"],
         "Serf": ["Wire", "JSONText", "Determinism"],
         "Messaging": [

@@ -116,7 +116,8 @@ import Testing
             "receive-buffer-bytes": "8192", "send-buffer-bytes": "8192",
             "no-verify-incoming": "true", "no-verify-outgoing": "true", "no-compression": "true",
             "no-lanes": "true", "http-allow": "read,send", "log-level": "debug",
-            "log-format": "json", "relay-broadcasts": "true", "observe": "h",
+            "log-format": "json", "relay-broadcasts": "true", "no-crash-detection": "true",
+            "observe": "h",
             "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
             "observe-tls-server-name": "h",
         ]

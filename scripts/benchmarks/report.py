@@ -38,6 +38,9 @@ class Row:
 
 MEMBERS = "GET /members"
 ROWS = [
+    Row("kill -9 until all of 16 nodes know", "crash", "of-16", "s", "go", ratio_at_most=0.15),
+    Row("kill -9 until all of 100 nodes know", "crash", "of-100", "s", "go", ratio_at_most=0.15),
+    Row("500 nodes start at once, until all know all", "forming", "time", "s", "unwatched"),
     Row("start to ready", "start", "time", "ms", "go", at_most=100),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "loop", ratio_at_most=1.1),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "nginx", ratio_at_most=1.05),
@@ -127,6 +130,7 @@ ROWS = [
 # What is better when it is more; of everything else less is.
 GAINS = ("rate", "pings")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
+         "unwatched": "no crash detection",
          "nats": "NATS", "tenth": "a tenth of the size", "": ""}
 
 
@@ -232,10 +236,11 @@ def table(lines):
 
 def markdown(found):
     """The figures for docs/benchmarks.md, without the columns of the goals."""
-    yield "| " + " | ".join(HEADS[:-2]) + " |"
-    yield "|---|---:|---|---:|---:|"
+    yield "| " + " | ".join(HEADS[:-2]) + " | `--only` |"
+    yield "|---|---:|---|---:|---:|---|"
     for result in found:
-        yield "| " + " | ".join(cells(result)[:-2]) + " |"
+        name = result["measurement"].removeprefix("idle_")
+        yield "| " + " | ".join(cells(result)[:-2]) + f" | `{name}` |"
 
 
 STYLE = """

@@ -201,9 +201,10 @@ extension [MemberObservation] {
         var names: [String] = []
         for observation in self {
             switch observation.fact {
-            case .accused(let name), .declaredDead(let name):
+            case .accused(let name), .declaredDead(let name), .crashed(let name?):
                 if !name.isEmpty, !names.contains(name) { names.append(name) }
-            case .probeMissed, .suspicionExpired, .refuted, .nameClaimed, .nameVoted: break
+            case .probeMissed, .suspicionExpired, .crashed, .refuted, .nameClaimed, .nameVoted:
+                break
             }
         }
         return names

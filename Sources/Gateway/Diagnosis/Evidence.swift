@@ -54,6 +54,11 @@ extension MemberObservation.Fact {
             return [EvidencePart("timeout", text)]
         case .declaredDead(let name):
             return [EvidencePart("declaration", by: name, "\(name) declared it dead.")]
+        case .crashed(let name):
+            let text =
+                "\(name ?? "This node") declared it dead at once, because its port refuses "
+                + "connections and it answers no ping."
+            return [EvidencePart("declaration", by: name, result: "refused", text)]
         case .refuted:
             return [
                 EvidencePart(
@@ -100,6 +105,7 @@ extension MissedProbe.Helper {
             switch answer {
             case .reached: "\(name) was asked to ping it, and got an answer."
             case .notReached: "\(name) was asked to ping it, and got no answer either."
+            case .refused: "\(name) was asked to try it, and its connection was refused too."
             case .silent: "\(name) was asked to ping it, but did not report a result."
             }
         return EvidencePart("indirect-ping", by: name, result: answer.rawValue, text)

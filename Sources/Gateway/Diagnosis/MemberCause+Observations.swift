@@ -21,6 +21,12 @@ extension MemberCause {
         let missed = observations.count { $0.missedProbe.map { !$0.isUpdate } ?? false }
         var isSelfImpaired = false
         for (index, observation) in observations.enumerated().reversed() {
+            // This node's own check stands before the verdict, and may know more by now.
+            if case .crashed = observation.fact, index > refuted ?? -1,
+                index == 0 || observations[index - 1].missedProbe?.streamPing != .refused
+            {
+                return .processEnded
+            }
             guard let probe = observation.missedProbe else { continue }
             let hasFailed = probe.isFailed && refuted.map { index > $0 } ?? true
             guard hasFailed || missed >= missedPingsOfLiving, let cause = judge(probe) else {
@@ -75,6 +81,7 @@ extension MemberObservation {
     var isByOthers: Bool {
         switch fact {
         case .accused, .declaredDead: true
+        case .crashed(let name): name != nil
         case .suspicionExpired(_, let confirmations): confirmations > 0
         case .probeMissed, .refuted, .nameClaimed, .nameVoted: false
         }

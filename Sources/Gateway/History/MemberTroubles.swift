@@ -87,7 +87,7 @@ extension MemberObservation.Fact {
         case .probeMissed: 0
         case .accused: 1
         case .suspicionExpired: 2
-        case .declaredDead: 3
+        case .declaredDead, .crashed: 3
         case .refuted: 4
         case .nameClaimed: 5
         case .nameVoted: 6

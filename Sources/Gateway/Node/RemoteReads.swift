@@ -44,7 +44,7 @@ final class NodesRoute: Sendable {
         }
         let name = request.parameters["name"] ?? ""
         let member = try access.roster.member(named: name)
-        guard member.isPresent else { throw .proxyNotAlive(name) }
+        guard member.isAddressable else { throw .proxyNotAlive(name) }
         let wait = try request.query.wait() ?? .zero
         let timeout = Self.timeout + min(wait, Self.longestWait)
         let deadline = Deadline(

@@ -48,7 +48,9 @@ struct ProxyRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let name = request.parameters["member"] ?? ""
-        guard try access.roster.member(named: name).isPresent else { throw .proxyNotAlive(name) }
+        guard try access.roster.member(named: name).isAddressable else {
+            throw .proxyNotAlive(name)
+        }
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
         let isLocal = name.utf8.elementsEqual(access.roster.localName.utf8)
         // This node is one intermediary, and another member the next.

@@ -67,8 +67,8 @@ struct QueryOrder: Sendable {
             guard members.count == recipients.count else {
                 throw .unknownMembers(recipients.filter { snapshot.member(named: $0) == nil })
             }
-            guard members.allSatisfy(\.isPresent) else {
-                throw .membersNotAlive(members.filter { !$0.isPresent }.map(\.name))
+            guard members.allSatisfy(\.isAddressable) else {
+                throw .membersNotAlive(members.filter { !$0.isAddressable }.map(\.name))
             }
             return members.filter(filter.includes).map(\.name)
         }

@@ -311,6 +311,9 @@ final class CallEndpoint: DeadlineHandler {
         end(wasSent ? .forgotten : .unreachable)
     }
 
+    /// Whether this node has made the call and has not written it, so that a restart does no harm.
+    var isUnsent: Bool { if case .outgoing = id { !wasSent } else { false } }
+
     private var wasSent: Bool {
         if case .lane = route { peer?.lane.wasWritten(frame) == true } else { false }
     }

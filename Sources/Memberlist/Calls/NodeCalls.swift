@@ -52,7 +52,7 @@ final class NodeCalls {
         let name = MemberName(order.member)
         guard let member = node.inspect({ $0[name] }) else { throw .unknownMember }
         if member.name == node.participant.name { return nil }
-        guard member.state == .alive || member.state == .suspect else { throw .memberNotAlive }
+        guard node.isAddressable(member) else { throw .memberNotAlive }
         guard node.lanes.carries(member) else {
             throw node.lanes.hasLanes(member) ? .unreachable : .notCapable
         }

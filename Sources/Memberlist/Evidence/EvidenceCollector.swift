@@ -46,6 +46,8 @@ final class EvidenceCollector {
             report(fact, of: name, at: evidence.endpoint)
         case .declaredDead(let accuser):
             report(.declaredDead(by: accuser.text), of: name, at: evidence.endpoint)
+        case .crashed(let accuser):
+            report(.crashed(by: accuser?.text), of: name, at: evidence.endpoint)
         case .refuted:
             silence.refute(name)
             report(.refuted, of: name, at: evidence.endpoint)
@@ -204,6 +206,7 @@ extension MissedProbe.Helper {
             switch helper.answer {
             case .ack: .reached
             case .nack: .notReached
+            case .refused: .refused
             case .silent: .silent
             }
         self.init(name: helper.name.text, answer: answer)

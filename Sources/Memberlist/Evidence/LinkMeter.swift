@@ -62,6 +62,7 @@ final class LinkMeter {
             update(evidence.name) {
                 $0.probeEnded(silentHelpers: probe.silentHelpers, isFailed: probe.isFailed, at: $1)
             }
+        case .crashed: update(evidence.name) { $0.suspected(at: $1) }
         default: break
         }
     }

@@ -19,6 +19,8 @@ package struct MemberObservation: Sendable, Equatable {
         case suspicionExpired(after: Duration, confirmations: Int)
         /// Another member has declared this one dead.
         case declaredDead(by: String)
+        /// The member is declared dead because its port refuses connections; `nil`: by this node.
+        case crashed(by: String?)
         /// The member contradicts the suspicion, or its death.
         case refuted
         /// Another node at `address` claims the member's name.
@@ -53,6 +55,8 @@ package struct MissedProbe: Sendable, Equatable {
             case reached
             /// The helper has said that the target does not answer.
             case notReached = "not-reached"
+            /// The same, and the target's port has refused the helper's connection.
+            case refused
             /// The helper has said nothing.
             case silent
         }

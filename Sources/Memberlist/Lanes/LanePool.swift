@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Logging
 import Membership
 import Messaging
 import Reactor
@@ -10,7 +9,7 @@ import Wire
 /// The lanes of a node, one for each member it has one with, on the node's thread.
 ///
 /// A lane is a lasting connection on which the peer confirms messages and answers calls
-/// (docs/lane-protocol.md). The extension below makes and accepts the connections.
+/// (docs/lane-protocol.md). An extension makes and accepts the connections.
 final class LanePool {
     /// Lanes at once; beyond, the lane that has been idle longest is dropped.
     static let laneLimit = 4_096
@@ -96,8 +95,10 @@ final class LanePool {
     }
 
     /// Whether a member announces lanes, even if messages to it go without one at the moment.
-    func hasLanes(_ member: Membership.Member) -> Bool {
-        isOn && LaneCapability(metadata: member.metadata) != nil
+    func hasLanes(_ member: Membership.Member) -> Bool { isOn && Self.announcesLanes(member) }
+
+    static func announcesLanes(_ member: Membership.Member) -> Bool {
+        LaneCapability(metadata: member.metadata) != nil
             && member.name.text.utf8.count <= LaneLimits.nameBytes
     }
 
@@ -132,6 +133,7 @@ final class LanePool {
             pool: self
         )
         peers[member.name] = peer
+        if member.state == .dead, node.isAddressable(member) { memberDied(member.name) }
         return peer
     }
 
@@ -151,6 +153,7 @@ final class LanePool {
             if formerPositions.count >= 4 * Self.laneLimit { formerPositions = [:] }
             formerPositions[peer.name] = position
         }
+        if peer.lane.isKept { node.watch.renewLater() }
         counts.repeatedFrames += peer.lane.repeatedFrames
         node.sender.sendByStream(peer.end())
     }
@@ -169,7 +172,11 @@ final class LanePool {
         choice.forget(member.name)
         guard let peer = peers[member.name] else { return }
         peer.endsWithConnection = false
-        peer.losesCallsWithConnection = false
+        if peer.losesCallsWithConnection {
+            peer.lane.forgetFailures(at: now)
+            peer.touch()
+        }
+        (peer.losesCallsWithConnection, peer.awaitedUntil) = (false, nil)
         peer.capability = LaneCapability(metadata: member.metadata)
         if peer.endpoint != member.endpoint {
             // The connections to the old address are dead.
@@ -183,6 +190,7 @@ final class LanePool {
     func memberDied(_ name: MemberName) {
         guard let peer = peers[name] else { return }
         peer.losesCallsWithConnection = true
+        peer.awaitedUntil = node.participant.awaitedUntil(name)
         peer.touch()
     }
 
@@ -252,126 +260,5 @@ final class LanePool {
         while true {
             if let epoch = LaneEpoch(randomBytes(LaneEpoch.byteCount)) { return epoch }
         }
-    }
-}
-
-/// How connections of lanes begin and end (docs/lane-protocol.md §1 to §3).
-extension LanePool {
-    private var sockets: Int { peers.values.reduce(0) { $0 + $1.sockets.count } }
-    private var unproven: Int {
-        peers.values.reduce(0) { $0 + $1.sockets.count { !$0.isDialled && !$0.isProven } }
-    }
-    /// Lanes that have an open connection.
-    var openLanes: Int { peers.values.count { $0.lane.current != nil } }
-
-    func dial(_ peer: PeerLane) {
-        guard carries(peer), let address = node.zones.socketAddress(of: peer.endpoint),
-            peer.sockets.count < PeerLane.socketLimit, sockets < Self.socketLimit,
-            let stream = try? OwnedSocket(StreamSocket.connecting(to: address))
-        else { return peer.lane.dialFailed(at: now) }
-        counts.dialled += 1
-        let connection = LaneConnection(
-            dialling: &peer.lane,
-            as: nextConnection(),
-            random: randomBytes(32),
-            framing: node.framing.lanes,
-            at: now
-        )
-        let key = node.framing.laneKeys.primary
-        let socket = LaneSocket(connection, of: peer, key: key, isDialled: true, on: loop)
-        start(socket, of: peer, on: stream)
-    }
-
-    private func start(_ socket: LaneSocket, of peer: PeerLane, on stream: OwnedSocket) {
-        peer.add(socket)
-        do throws(Errno) {
-            try socket.start(on: stream)
-        } catch {
-            peer.remove(socket)
-            let events = socket.connection.receiveEnd(isBroken: true, for: &peer.lane, at: now)
-            peer.handle(events, from: socket)
-        }
-    }
-
-    /// Answers the opening of a lane, with which a peer's stream has begun.
-    func answer(to opening: [UInt8], from address: SocketAddress) -> InboundStream.Verdict {
-        do throws(LaneCode) {
-            let (peer, socket) = try accept(opening)
-            counts.answered += 1
-            return .handOver { [self] stream in start(socket, of: peer, on: stream) }
-        } catch {
-            counts.refuse(error)
-            node.logger.debug(
-                "lane refused",
-                metadata: ["peer": "\(address)", "reason": "\(error.reason)"]
-            )
-            let message = "this node refuses the lane: \(error.reason)"
-            let framing = node.framing.lanes
-            return .reply(
-                LaneConnection.refusal(of: opening, error, message, framing: framing),
-                then: {}
-            )
-        }
-    }
-
-    private func accept(_ opening: [UInt8]) throws(LaneCode) -> (PeerLane, LaneSocket) {
-        guard isOn else { throw .off }
-        guard case .hello(let hello)? = try? LaneHandshake(opening) else { throw .malformed }
-        guard hello.peer == node.participant.name, let member = node.participant[hello.name],
-            member.state != .left
-        else { throw .wrongName }
-        guard sockets < Self.socketLimit, unproven < Self.unprovenLimit, let peer = peer(member),
-            peer.sockets.count < PeerLane.socketLimit
-        else { throw .busy }
-        // If the connection comes to nothing, the flush at the end of the turn drops a new lane.
-        peer.touch()
-        let connection = try LaneConnection(
-            answering: opening,
-            for: &peer.lane,
-            as: nextConnection(),
-            random: randomBytes(32),
-            framing: node.framing.lanes,
-            at: now
-        )
-        let socket = LaneSocket(connection, of: peer, key: hello.key, isDialled: false, on: loop)
-        return (peer, socket)
-    }
-
-    // MARK: Events of connections
-
-    func opened(_ peer: PeerLane, _ socket: LaneSocket?) {
-        counts.opened += 1
-        socket?.prove()
-        if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
-        // A member that opens a lane has lanes, whatever it refused before.
-        choice.forget(peer.name)
-        for other in peer.sockets where other !== socket && other.connection.isOpen {
-            peer.handle(other.connection.advance(to: now, for: &peer.lane), from: other)
-        }
-        node.logger.debug("lane open", metadata: ["to": "\(peer.name)"])
-    }
-
-    func ended(_ socket: LaneSocket?, _ end: LaneEnd, of peer: PeerLane) {
-        counts.end(end)
-        node.logger.debug(
-            "lane connection ended",
-            metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
-        )
-        guard let socket else { return }
-        if socket.isDialled, !socket.isProven { node.links.laneFailed(to: peer.name, end) }
-        if case .fault(let fault) = end {
-            node.counters.drop("lane-\(fault.reason)")
-            if let address = socket.address { node.quarantine.noteMalformedStream(from: address) }
-        }
-        // An inbound connection without a valid record may be a replay: it says nothing of the
-        // member, so a recording cannot take the member's lane away.
-        guard socket.isDialled || socket.isProven,
-            choice.ended(peer.name, end, incarnation(of: peer.name), at: now)
-        else { return }
-        node.logger.info(
-            "messages are sent without a lane for a while",
-            metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
-        )
-        drop(peer)
     }
 }

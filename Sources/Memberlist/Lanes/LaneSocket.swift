@@ -24,6 +24,8 @@ final class LaneSocket: ReadinessHandler {
     var connection: LaneConnection
     /// Whether the lane has used the connection; until then, an inbound one may be a replay.
     private(set) var isProven = false
+    /// Whether the connection has failed because no program listens at the peer's port.
+    private(set) var isRefused: Bool = false
 
     private unowned let peer: PeerLane
     private let loop: EventLoop
@@ -84,7 +86,7 @@ final class LaneSocket: ReadinessHandler {
                 peer.handle(events, from: self)
                 guard count == buffer.count else { return }
             } catch {
-                return end(isBroken: true)
+                return end(after: error)
             }
         }
     }
@@ -97,6 +99,11 @@ final class LaneSocket: ReadinessHandler {
         let events = connection.receiveEnd(isBroken: isBroken, for: &peer.lane, at: loop.now)
         peer.handle(events, from: self)
         close()
+    }
+
+    private func end(after error: Errno) {
+        isRefused = error == .connectionRefused
+        end(isBroken: true)
     }
 
     /// Closes the connection because its lane ends.
@@ -140,7 +147,7 @@ final class LaneSocket: ReadinessHandler {
             }
             if look == nil { try lookForReceived(of: owned, for: peer) }
         } catch {
-            end(isBroken: true)
+            end(after: error)
         }
     }
 
@@ -193,7 +200,7 @@ final class LaneSocket: ReadinessHandler {
         do throws(Errno) {
             try lookForReceived(of: owned, for: peer)
         } catch {
-            end(isBroken: true)
+            end(after: error)
         }
     }
 }

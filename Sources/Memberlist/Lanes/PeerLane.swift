@@ -35,6 +35,10 @@ final class PeerLane: DeadlineHandler {
     ///
     /// Messages wait: the member may come back.
     var losesCallsWithConnection = false
+    /// Until when calls that are not written wait all the same, because the member may restart.
+    var awaitedUntil: Instant?
+    /// Whether the member's port has refused the last dial.
+    var isRefused: Bool = false
     private(set) var isDropped = false
     /// Since when messages have waited without a confirmation; `nil` if no message waits.
     private(set) var waitingSince: Instant?
@@ -57,7 +61,7 @@ final class PeerLane: DeadlineHandler {
 
     /// Whether the lane can be dropped without losing anything.
     private var isBlank: Bool {
-        sockets.isEmpty && isIdle && lane.accepted == nil
+        sockets.isEmpty && isIdle && lane.accepted == nil && !lane.isKept
     }
 
     /// Whether no message and no call of this node is under way on the lane.
@@ -90,8 +94,9 @@ final class PeerLane: DeadlineHandler {
         isTouched = false
         guard !isDropped else { return }
         guard !endsWithConnection || lane.current != nil else { return pool.drop(self) }
-        if losesCallsWithConnection, lane.current == nil { loseCalls() }
         let now = pool.now
+        if let end = awaitedUntil, end <= now { awaitedUntil = nil }
+        if losesCallsWithConnection, lane.current == nil { loseCalls() }
         batches.fill(&lane)
         waitingSince = messages.isEmpty && batches.isEmpty ? nil : waitingSince ?? now
         if let due = lane.nextDeadline, due <= now { handle(lane.advance(to: now), from: nil) }
@@ -108,7 +113,7 @@ final class PeerLane: DeadlineHandler {
 
     /// Sets the timer for the earliest deadline of the lane and its connections.
     private func arm(at now: Instant) {
-        var next = lane.nextDeadline ?? .distantFuture
+        var next = min(lane.nextDeadline ?? .distantFuture, awaitedUntil ?? .distantFuture)
         for socket in sockets {
             next = min(next, socket.connection.nextDeadline(with: lane) ?? .distantFuture)
         }
@@ -203,11 +208,21 @@ final class PeerLane: DeadlineHandler {
 
     private func loseCalls() {
         let calls = stalled + self.calls.values
-        stalled = []
-        for call in calls { call.lost() }
+        let mayWait = awaitedUntil != nil
+        stalled.removeAll { !mayWait || !$0.isUnsent }
+        for call in calls where !mayWait || !call.isUnsent { call.lost() }
     }
 
     // MARK: The end
+
+    /// Stops keeping the lane open, and closes a connection that was dialled for that alone.
+    func release() {
+        lane.isKept = false
+        for socket in sockets where socket.isDialled && lane.isUnused {
+            handle(socket.connection.close(.idle, &lane, at: pool.now), from: socket)
+        }
+        touch()
+    }
 
     /// Ends the lane with its connections and calls.
     ///

@@ -49,6 +49,7 @@ final class NodeLoop {
     private(set) lazy var requests = ParticipantRequests(self)
     private(set) lazy var sender = MessageSender(self)
     private(set) lazy var lanes = LanePool(self)
+    private(set) lazy var watch: LaneWatch = LaneWatch(self)
     private(set) lazy var calls = NodeCalls(self)
     private(set) lazy var serf = SerfDriver(self)
     private(set) lazy var evidence = EvidenceCollector(self)
@@ -104,6 +105,7 @@ final class NodeLoop {
             at: loop.now
         )
         participant.hooks = ParticipantHooks(settings.hooks, clock: wallClock)
+        participant.hooks.hasLanes = { LanePool.announcesLanes($0) }
     }
 
     var boundAddress: SocketAddress { sockets.packets.address }
@@ -183,6 +185,7 @@ final class NodeLoop {
             case .observed(let observation):
                 links.observe(observation)
                 evidence.observe(observation)
+            case .watch(let names): watch.watch(names)
             }
         }
         scheduleFlush()
@@ -224,8 +227,18 @@ final class NodeLoop {
             member,
             clock: wallClock,
             address: zones.text(of: member.endpoint),
-            hasLeft: serf.hasLeft(member)
+            hasLeft: serf.hasLeft(member),
+            awaitedUntil: member.state == .dead ? participant.awaitedUntil(member.name) : nil
         )
+    }
+
+    /// Whether a member takes messages and calls: it lives, or may be restarting after a crash.
+    func isAddressable(_ member: Membership.Member) -> Bool {
+        switch member.state {
+        case .alive, .suspect: true
+        case .dead: participant.awaitedUntil(member.name).map { loop.now < $0 } ?? false
+        case .left: false
+        }
     }
 
     /// Publishes a snapshot at the end of this turn, though the member table has not changed.

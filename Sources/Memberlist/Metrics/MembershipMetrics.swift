@@ -27,6 +27,12 @@ extension MembershipStatistics {
             ]
         ),
         .counter("relays_served", "Pings sent on behalf of other members.") { $0.relaysServed },
+        .counter("crash_checks", "Members that were checked for a crash, as after a lane ended.") {
+            $0.crashChecks
+        },
+        .counter("crashes", "Members that this node declared dead because their port refused.") {
+            $0.crashes
+        },
         .counter("refutations", "Suspicions about this node that it refuted.", named: .refutations)
         { $0.refutations },
         .counter("suspicions", "Suspicions started.") { $0.suspicions },

@@ -3,6 +3,7 @@
 import Determinism
 import JSONText
 import Membership
+import Reactor
 package import Wire
 
 /// One member of the cluster, as the local node sees it.
@@ -13,7 +14,7 @@ public struct Member: Sendable, Equatable {
         case alive
         /// The member has not answered for a while. It may still refute the suspicion.
         case suspect
-        /// The member has not answered for too long.
+        /// The member has not answered for too long, or its process has ended.
         case dead
         /// The member has said that it leaves.
         case left
@@ -59,6 +60,14 @@ public struct Member: Sendable, Equatable {
     /// The time of the last change of `state`, in milliseconds since 1970-01-01T00:00:00Z, by the
     /// local clock.
     public let sinceUnixMilliseconds: Int64
+    /// Until when a member that has crashed may be restarting.
+    var awaitedUntil: Instant?
+
+    /// Whether messages and calls that name the member are taken now.
+    package var isAddressable: Bool {
+        state == .alive || state == .suspect
+            || state == .dead && awaitedUntil.map { MonotonicClock.now < $0 } ?? false
+    }
 
     package init(
         name: String,
@@ -134,7 +143,7 @@ public enum MemberEvent: Sendable, Equatable {
     case suspected(Member)
     /// A suspect member has refuted the suspicion.
     case recovered(Member)
-    /// The member has not answered for too long.
+    /// The member has not answered for too long, or its process has ended.
     case died(Member)
     /// The member has said that it leaves.
     case left(Member)
@@ -201,8 +210,10 @@ extension Member {
         _ member: Membership.Member,
         clock: WallClockOffset,
         address: String? = nil,
-        hasLeft: Bool = false
+        hasLeft: Bool = false,
+        awaitedUntil: Instant? = nil
     ) {
+        self.awaitedUntil = awaitedUntil
         name = member.name.text
         self.address = address ?? member.endpoint.text
         state =

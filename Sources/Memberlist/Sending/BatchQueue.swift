@@ -259,6 +259,7 @@ final class BatchQueue {
     /// Fails the copies that are not written; written ones stay pending, unless the node stops.
     func end(with failure: DeliveryFailure) {
         guard let batch else { return }
+        let isRefused = failure == .timedOut && peer?.isRefused == true
         if let peer {
             while let last = onLane.last, peer.lane.withdraw(last.frame) {
                 onLane.removeLast()
@@ -269,7 +270,7 @@ final class BatchQueue {
         }
         for position in next..<copies.count where failures[position] == nil {
             let path = recipient(of: batch.messages[copies[position].message]).path
-            fail(position, failure, by: path, after: .queued)
+            fail(position, isRefused ? .connectionRefused : failure, by: path, after: .queued)
         }
         if failure == .stopped { failOnLane(from: sentOnLane) }
         incomplete = 0

@@ -125,10 +125,9 @@ final class MessageSender {
         {
             let copy = MessageCopy(message: message, index: index)
             // A copy that its lane has written may still arrive, so it has not failed.
-            if recipient.path == .lane, node.lanes.peers[recipient.name]?.withdraw(copy) != true {
-                continue
-            }
-            copy.update(.failed, .timedOut)
+            let peer = recipient.path == .lane ? node.lanes.peers[recipient.name] : nil
+            if recipient.path == .lane, peer?.withdraw(copy) != true { continue }
+            copy.update(.failed, peer?.isRefused == true ? .connectionRefused : .timedOut)
             streams.dropFailedCopies(for: recipient.endpoint)
         }
         message.complete()
@@ -192,7 +191,7 @@ final class MessageSender {
         return try members(named: names) { recipient($0, bytes: bytes, reliable: reliable) }
     }
 
-    /// Transforms each named member once; throws unless all are alive or suspect.
+    /// Transforms each named member once; throws unless all take messages.
     func members<Value>(
         named names: [String],
         _ transform: (Membership.Member) -> Value
@@ -206,9 +205,10 @@ final class MessageSender {
                 unknown.append(name)
                 continue
             }
-            switch member.state {
-            case .alive, .suspect: found.append(transform(member))
-            case .dead, .left: away.append(name)
+            if node.isAddressable(member) {
+                found.append(transform(member))
+            } else {
+                away.append(name)
             }
         }
         guard unknown.isEmpty else { throw .unknownMembers(unknown) }

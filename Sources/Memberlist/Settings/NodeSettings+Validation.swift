@@ -196,6 +196,7 @@ extension NodeSettings {
     var membershipSettings: MembershipSettings {
         var membership = MembershipSettings.lan
         profile.apply(to: &membership)
+        membership.detectsCrashes = detectsCrashes && lanes
         membership.disableTcpPings = disableTcpPings
         membership.disableTcpPingsForNode = Set(disableTcpPingsForNode.map { MemberName($0) })
         membership.deadNodeReclaimTime = deadNodeReclaimTime

@@ -178,6 +178,13 @@ public struct NodeSettings: Sendable {
     /// without a member `pingd`, if the result fits in 512 bytes. It is off by default because the
     /// metadata belongs to the application.
     public var lanes = false
+    /// Whether to find out within about a second that a member with lanes has crashed.
+    ///
+    /// It needs ``lanes``. The node keeps a lane to two members. If a lane ends, and the member's
+    /// port then refuses this node and others, the member is declared dead without a suspicion.
+    /// Messages and calls that name it are still taken for as long as a suspicion would have
+    /// lasted, and arrive if it starts again.
+    public var detectsCrashes: Bool = true
 
     // MARK: The application and its metrics
 

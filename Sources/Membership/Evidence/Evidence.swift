@@ -28,6 +28,8 @@ package struct Evidence: Equatable, Sendable {
         case suspicionExpired(after: Duration, confirmations: Int)
         /// Another member has declared this one dead.
         case declaredDead(by: MemberName)
+        /// The member is declared dead because its port refuses connections; `nil`: by this node.
+        case crashed(by: MemberName?)
         /// The member contradicts the suspicion, or its death.
         case refuted
     }
@@ -46,6 +48,8 @@ package struct ProbeEvidence: Equatable, Sendable {
             case ack
             /// The target has not answered the helper in time.
             case nack
+            /// The same, and the target's port has refused the helper's connection.
+            case refused
             /// The helper has said nothing.
             case silent
         }

@@ -188,6 +188,7 @@ package final class Announcement: Sendable {
     package let encoded: [UInt8]
     /// The hash of the name; different in every process.
     let nameHash: Int
+    let ringPosition: UInt64
     /// Identifies the announcement in packets in shorthand; 0: they carry it in full.
     package let number: UInt32
 
@@ -196,6 +197,7 @@ package final class Announcement: Sendable {
         self.number = number
         encoded = alive.encoded()
         nameHash = alive.node.hashValue
+        ringPosition = WatchRing.position(of: alive.node)
     }
 
     /// The same announcement with other versions.

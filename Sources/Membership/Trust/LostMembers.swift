@@ -143,6 +143,7 @@ extension Participant {
 
     /// Ends the search for a member that has left, as its application knows, and reports nothing.
     package mutating func stopLooking(for name: MemberName) {
+        awaited.remove(name)
         lostMembers.remove(name)
         if lostMembers.isEmpty { nextReconnect = nil }
     }

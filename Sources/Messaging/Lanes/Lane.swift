@@ -40,6 +40,8 @@ package struct Lane: Equatable, Sendable {
     /// A time before which no call expires.
     var earliestDeadline: Instant?
 
+    /// Whether the lane has a connection even while it is idle, to see when the peer ends.
+    package var isKept: Bool = false
     /// The open connection.
     package internal(set) var current: LaneConnectionID?
     /// The connection that this node is opening.
@@ -158,6 +160,9 @@ package struct Lane: Equatable, Sendable {
             && incoming.accepted == incoming.received
     }
 
+    /// Whether the lane has never carried a message or a call.
+    package var isUnused: Bool { lastNumber == 0 && incoming.received == 0 }
+
     /// Traps if the state contradicts itself; for tests.
     package func checkInvariants() {
         outgoing.checkInvariants()
@@ -213,7 +218,13 @@ extension Lane {
     }
 
     private var wantsConnection: Bool {
-        current == nil && dialling == nil && !isDialAsked && !(outgoing.isEmpty && ours.isEmpty)
+        current == nil && dialling == nil && !isDialAsked
+            && (isKept || !outgoing.isEmpty || !ours.isEmpty)
+    }
+
+    /// Ends the pause before the next dial, because the peer is back.
+    package mutating func forgetFailures(at now: Instant) {
+        (failures, redialAt) = (0, min(redialAt, now))
     }
 
     /// Delays the next dial; the pause doubles with each failure.

@@ -259,7 +259,9 @@ package struct LaneConnection: ~Copyable, Sendable {
             if !isPingDue {
                 deadline = min(deadline, (pingedAt ?? lastReceived) + settings.keepAlive)
             }
-            if lane.isIdle { deadline = min(deadline, lane.lastActivity + settings.idle) }
+            if lane.isIdle, !lane.isKept {
+                deadline = min(deadline, lane.lastActivity + settings.idle)
+            }
             if let due = lane.acknowledgementDue, lane.incoming.owesAcknowledgement {
                 deadline = min(deadline, due)
             }
@@ -287,7 +289,7 @@ package struct LaneConnection: ~Copyable, Sendable {
             end(.closed(.superseded), &lane, at: now)
         } else if isStalled(at: now) {
             end(.silent, &lane, at: now)
-        } else if lane.isIdle, lane.lastActivity + settings.idle <= now {
+        } else if lane.isIdle, !lane.isKept, lane.lastActivity + settings.idle <= now {
             end(.closed(.idle), &lane, at: now)
         } else if let pingedAt {
             if pingedAt + settings.keepAlive <= now { end(.silent, &lane, at: now) }
@@ -322,6 +324,7 @@ package struct LaneConnection: ~Copyable, Sendable {
     /// Ends the connection, and tells the peer why if it can still read that.
     mutating func end(_ reason: LaneEnd, _ lane: inout Lane, at now: Instant) {
         guard phase != .closing, phase != .closed else { return }
+        if lane.isKept, phase == .open, now - since >= settings.redialAtMost { lane.failures = 0 }
         if phase == .open, let code = reason.code, !isStalled(at: now) {
             appendClose(code)
             phase = .closing

@@ -26,6 +26,7 @@ package struct SimulatedDoctor {
         self.draw = draw
         var settings = ClusterSettings(nodes: draw.members)
         (settings.measuresLinks, settings.followsViews, settings.checksEvery) = (true, false, 0)
+        settings.membership.detectsCrashes = true
         for (number, fault) in draw.faults.enumerated() {
             for period in fault.periods(until: draw.end) {
                 let (begin, end) = Self.steps(of: fault, number)

@@ -21,6 +21,7 @@ struct SimulatedLinks {
         case .probeMissed(let probe, isUpdate: false) where probe.pause == nil:
             records[number, default: .init()]
                 .probeEnded(silentHelpers: probe.silentHelpers, isFailed: probe.isFailed, at: now)
+        case .crashed: records[number, default: .init()].suspected(at: now)
         default: break
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Membership
 
 /// Disturbs a cluster with faults of every kind, then heals it.
 ///
@@ -31,6 +32,7 @@ package struct ChaosScenario: Equatable, Sendable {
         let healedAt = end - healing
         settings.plan = .chaos(nodes: nodes, until: healedAt, seed: seed)
         settings.form = form
+        settings.membership.detectsCrashes = true
         settings.keepsLines = keepsLines
         settings.checksEvery = checksEvery
         settings.rejoinInterval = rejoinInterval

@@ -22,14 +22,7 @@ package struct ConvergeScenario: Equatable, Sendable {
     package init() {}
 
     package func run(seed: UInt64) -> ConvergeResult {
-        var settings = ClusterSettings(nodes: nodes)
-        settings.form = .values
-        settings.checksEvery = 0
-        settings.followsViews = false
-        settings.startsAcquainted = true
-        settings.startSpread = .zero
-        // With a plan, the checker accepts suspicions.
-        settings.plan.add(.healAll, at: .origin)
+        let settings = ClusterSettings.atRest(nodes: nodes)
         var cluster = Cluster(settings, seed: seed)
         var random = SplitMix64(seed: ~seed)
         var numbers = Array(0..<nodes)

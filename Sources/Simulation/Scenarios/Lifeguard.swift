@@ -23,14 +23,23 @@ package struct LifeguardScenario: Equatable, Sendable {
     /// How long the nodes are slow; before that, the cluster has the time `formation`.
     package var duration: Duration = .seconds(120)
     package var parts = LifeguardParts.all
+    /// Whether nodes check for crashes; the lanes of the slow ones are then reset every 15 s.
+    package var detectsCrashes: Bool = false
 
     package init() {}
 
     package static let formation = Duration.seconds(15)
 
     /// A cluster that has formed, with the paper's parameters: α 5, β 6, and so K 3.
-    static func cluster(nodes: Int, parts: LifeguardParts, seed: UInt64) -> Cluster {
+    static func cluster(
+        nodes: Int,
+        parts: LifeguardParts,
+        detectsCrashes: Bool = false,
+        seed: UInt64
+    ) -> Cluster {
         var settings = ClusterSettings(nodes: nodes)
+        settings.membership.detectsCrashes = detectsCrashes
+        settings.membership.reportsEvidence = detectsCrashes
         settings.membership.suspicionMult = 5
         settings.membership.suspicionMaxTimeoutMult = 6
         parts.apply(to: &settings.membership)
@@ -46,11 +55,20 @@ package struct LifeguardScenario: Equatable, Sendable {
     }
 
     package func run(seed: UInt64) -> LifeguardCounts {
-        var cluster = Self.cluster(nodes: nodes, parts: parts, seed: seed)
+        var cluster = Self.cluster(
+            nodes: nodes,
+            parts: parts,
+            detectsCrashes: detectsCrashes,
+            seed: seed
+        )
         let start = cluster.now
         let before = cluster.counts.traffic
         for node in 0..<anomalies {
             cluster.apply(.slow(node, blocked: blocked, open: open))
+        }
+        while detectsCrashes, cluster.now < start + duration, cluster.checker.violations.isEmpty {
+            for node in 0..<anomalies { cluster.apply(.resetLanes(of: node, with: Set(0..<nodes))) }
+            cluster.run(to: min(cluster.now + .seconds(15), start + duration))
         }
         cluster.run(to: start + duration)
         var counts = LifeguardCounts()
@@ -59,6 +77,7 @@ package struct LifeguardScenario: Equatable, Sendable {
         }
         counts.falsePositives = verdicts.count
         counts.falsePositivesAtHealthy = verdicts.count { $0.node >= anomalies }
+        counts.wrongCrashes = cluster.counts.wrongCrashes
         counts.traffic = cluster.counts.traffic - before
         return counts
     }
@@ -70,6 +89,8 @@ package struct LifeguardCounts: Equatable, Sendable {
     package var falsePositives = 0
     /// How often a healthy member declared another healthy one dead.
     package var falsePositivesAtHealthy = 0
+    /// Verdicts that the process of a member has ended.
+    package var wrongCrashes: Int = 0
     package var traffic = TrafficCounts()
 
     package init() {}
@@ -77,6 +98,7 @@ package struct LifeguardCounts: Equatable, Sendable {
     package static func += (sum: inout Self, other: Self) {
         sum.falsePositives += other.falsePositives
         sum.falsePositivesAtHealthy += other.falsePositivesAtHealthy
+        sum.wrongCrashes += other.wrongCrashes
         sum.traffic += other.traffic
     }
 }

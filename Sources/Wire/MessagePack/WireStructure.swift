@@ -26,11 +26,11 @@ extension WireStructure {
     }
 }
 
-/// Every field name of protocol §4.
+/// Every field name of protocol §4, and the two that pingd adds (§11.6).
 enum FieldKey: CaseIterable {
     case address, algorithm, buffer, error, from, incarnation, isJoin, metadata, name, nodes, node
     case payload, port, sequenceNumber, sourceAddress, sourceNode, sourcePort, state, target
-    case userMessageLength, userStateLength, versions, wantsNack
+    case userMessageLength, userStateLength, versions, wantsNack, isRefused, wantsStream
 
     /// The name on the wire.
     var text: StaticString {
@@ -58,6 +58,8 @@ enum FieldKey: CaseIterable {
         case .userStateLength: "UserStateLen"
         case .versions: "Vsn"
         case .wantsNack: "Nack"
+        case .isRefused: "Refused"
+        case .wantsStream: "Stream"
         }
     }
 

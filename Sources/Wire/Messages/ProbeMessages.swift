@@ -31,6 +31,8 @@ package struct IndirectPing: Hashable, Sendable {
     package var wantsNack: Bool
     package var source: Endpoint
     package var sourceNode: MemberName
+    /// Whether to ping over a stream too; only pingd knows the field (protocol §11.6).
+    package var wantsStream: Bool = false
 
     package init(
         sequenceNumber: SequenceNumber,
@@ -65,8 +67,13 @@ package struct Ack: Hashable, Sendable {
 /// IV.A).
 package struct Nack: Hashable, Sendable {
     package var sequenceNumber: SequenceNumber
+    /// Whether the target's port has refused the stream; `nil` if no stream was tried (§11.6).
+    package var isRefused: Bool?
 
-    package init(sequenceNumber: SequenceNumber) { self.sequenceNumber = sequenceNumber }
+    package init(sequenceNumber: SequenceNumber, isRefused: Bool? = nil) {
+        self.sequenceNumber = sequenceNumber
+        self.isRefused = isRefused
+    }
 }
 
 extension Ping: WireStructure {
@@ -136,6 +143,7 @@ extension IndirectPing: WireStructure {
         case .port: target.port = try reader.unsigned()
         case .node: node = try reader.name()
         case .wantsNack: wantsNack = try reader.bool()
+        case .wantsStream: wantsStream = try reader.bool()
         case .sourceAddress: source.address = try reader.address()
         case .sourcePort: source.port = try reader.unsigned()
         case .sourceNode: sourceNode = try reader.name()
@@ -144,12 +152,13 @@ extension IndirectPing: WireStructure {
     }
 
     func write(to writer: inout MessagePackWriter) {
-        writer.map(5 + source.writtenFields + (sourceNode.isEmpty ? 0 : 1))
+        writer.map(5 + source.writtenFields + (sourceNode.isEmpty ? 0 : 1) + (wantsStream ? 1 : 0))
         writer.field(.wantsNack, wantsNack)
         writer.field(.node, node)
         writer.field(.port, target.port)
         writer.field(.sequenceNumber, sequenceNumber.rawValue)
         writer.source(source, sourceNode)
+        if wantsStream { writer.field(.wantsStream, true) }
         writer.field(.target, target.address.bytes)
     }
 
@@ -194,12 +203,14 @@ extension Nack: WireStructure {
     ) throws(DecodeError) {
         switch field {
         case .sequenceNumber: sequenceNumber = SequenceNumber(rawValue: try reader.unsigned())
+        case .isRefused: isRefused = try reader.bool()
         default: try reader.skip()
         }
     }
 
     func write(to writer: inout MessagePackWriter) {
-        writer.map(1)
+        writer.map(isRefused == nil ? 1 : 2)
+        if let isRefused { writer.field(.isRefused, isRefused) }
         writer.field(.sequenceNumber, sequenceNumber.rawValue)
     }
 

@@ -43,6 +43,8 @@ package struct Dead: Hashable, Sendable {
     package var incarnation: Incarnation
     package var node: MemberName
     package var from: MemberName
+    /// Whether the member's port refuses connections; only pingd knows the field (protocol §11.6).
+    package var isRefused: Bool = false
 
     package init(incarnation: Incarnation, node: MemberName, from: MemberName) {
         self.incarnation = incarnation
@@ -130,12 +132,13 @@ extension Dead: WireStructure {
         case .incarnation: incarnation = Incarnation(rawValue: try reader.unsigned())
         case .node: node = try reader.name()
         case .from: from = try reader.name()
+        case .isRefused: isRefused = try reader.bool()
         default: try reader.skip()
         }
     }
 
     func write(to writer: inout MessagePackWriter) {
-        writer.accusation(of: node, incarnation, by: from)
+        writer.accusation(of: node, incarnation, by: from, isRefused: isRefused)
     }
 
     /// The type byte and the body (protocol §4).
@@ -147,11 +150,13 @@ extension MessagePackWriter {
     fileprivate mutating func accusation(
         of node: MemberName,
         _ incarnation: Incarnation,
-        by accuser: MemberName
+        by accuser: MemberName,
+        isRefused: Bool = false
     ) {
-        map(3)
+        map(isRefused ? 4 : 3)
         field(.from, accuser)
         field(.incarnation, incarnation.rawValue)
         field(.node, node)
+        if isRefused { field(.isRefused, true) }
     }
 }

@@ -145,6 +145,11 @@ enum TuningSettings: SettingGroup {
             .help("How long to wait for the answer to a probe; at most --probe-interval."),
         Setting("indirect-checks", \.node.profile.indirectChecks, .count).ofProfile
             .help("How many other members are asked to probe a member that does not answer."),
+        Setting("no-crash-detection", \.node.detectsCrashes, .off)
+            .help(
+                "Do not declare a pingd member dead at once when its port refuses connections; "
+                    + "wait for the suspicion to end, as with a member that is silent."
+            ),
         Setting("disable-tcp-pings", \.node.disableTcpPings, .on).ofProfile
             .help("Do not fall back to TCP when a member does not answer over UDP."),
         Setting("disable-tcp-pings-for-node", \.node.disableTcpPingsForNode, .list("name", names))

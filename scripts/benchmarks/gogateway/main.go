@@ -14,13 +14,16 @@ package main
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
+	"os"
 	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -35,6 +38,16 @@ func (c *counter) NotifyMsg(b []byte) {
 func (c *counter) GetBroadcasts(overhead, limit int) [][]byte { return nil }
 func (c *counter) LocalState(join bool) []byte                { return nil }
 func (c *counter) MergeRemoteState(buf []byte, join bool)     {}
+
+// deaths logs each member that goes, in the form of pingd's log.
+type deaths struct{}
+
+func (deaths) NotifyJoin(*memberlist.Node)   {}
+func (deaths) NotifyUpdate(*memberlist.Node) {}
+func (deaths) NotifyLeave(n *memberlist.Node) {
+	now := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
+	fmt.Fprintf(os.Stderr, "%s info  member dead name=%s\n", now, n.Name)
+}
 
 type message struct {
 	To    string `json:"to,omitempty"`
@@ -73,6 +86,7 @@ func main() {
 	conf.BindPort = *port
 	conf.AdvertisePort = *port
 	conf.Delegate = received
+	conf.Events = deaths{}
 	conf.LogOutput = io.Discard
 	list, err := memberlist.Create(conf)
 	if err != nil {

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Whole clusters of real nodes: how fast all know of a crash, and how fast a cluster forms. Sourced
+# by scripts/bench, after servers.bash.
+
+# Kills five nodes of each cluster, one after the other; prints the median time until the last of
+# the others has logged the death.
+measure_crash() {
+    local size victim to_http=$cluster_to_http
+    for size in 16 100; do
+        run_cluster "$1" "$size"
+        pause "$settle_idle"
+        for ((victim = size - 1; victim >= size - 5; victim--)); do
+            time_crash "$victim"
+        done > "$scratch/crashes"
+        sort -n "$scratch/crashes" | sed -n "3s/^/of-$size /p"
+        end_all_nodes
+    done
+}
+
+# time_crash NUMBER: kills the last node that runs, and prints the seconds until all have logged it.
+time_crash() {
+    local killed last logs=() i
+    for ((i = 0; i < $1; i++)); do logs+=("$scratch/node$i.log"); done
+    # At no fixed point between the nodes' timers.
+    pause "2.$((RANDOM % 10))"
+    killed=$EPOCHREALTIME
+    { kill -KILL "${started[$1]}" && wait "${started[$1]}" || true; } 2> /dev/null
+    unset "started[$1]"
+    wait_for 120 have_logged_death "node$1" "${logs[@]}" ||
+        { echo "bench: not all have seen node$1 die" >&2; exit 1; }
+    last=$(grep --no-filename --max-count 1 "member dead.* name=node$1\$" "${logs[@]}" |
+        sort | tail -n 1)
+    awk -v from="$killed" -v to="$(date --date "${last%% *}" +%s.%N)" \
+        'BEGIN { printf "%.3f\n", to - from }'
+}
+
+# have_logged_death NAME LOG...
+have_logged_death() {
+    pause 0.5
+    [[ -z $(grep --files-without-match "member dead.* name=$1\$" "${@:2}") ]]
+}
+
+# Starts all nodes at once; prints the seconds until each has listed all as alive. The kind
+# unwatched is pingd without crash detection.
+measure_forming() {
+    local kind=$1 to_http=$cluster_to_http began=$EPOCHREALTIME i
+    [[ $kind != unwatched ]] || { local -x PINGD_NO_CRASH_DETECTION=true; kind=pingd; }
+    for ((i = 0; i < forming; i++)); do run "$kind" "node$i" "$i" "$base"; done
+    python3 scripts/benchmarks/formed.py $((base + to_http)) "$forming"
+    awk -v from="$began" -v to="$EPOCHREALTIME" 'BEGIN { printf "time %.1f\n", to - from }'
+    end_all_nodes
+}
