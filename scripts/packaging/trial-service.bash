@@ -148,6 +148,38 @@ passed=$(keys) || fail 'it does not show its keys'
 systemctl stop pingd
 say "takes a secret that only root may read"
 
+# As docs/observe.md has it: observe in the place of join, here beside a member outside the unit.
+cp $settings /srv/member.yaml
+echo '127.0.0.1 db.example' >> /etc/hosts
+cat > $settings <<'TEXT'
+name: watcher
+observe: [db.example:7950]
+observe-interval: 1s
+data-dir: /var/lib/pingd/observer
+keyring: /run/credentials/pingd.service/keyring
+TEXT
+status_is() { [[ $(property StatusText) == "observing: $1" ]]; }
+lists() { [[ $(pingctl members -o ndjson) == *'"name":"db"'*"\"state\":\"$1\""* ]]; }
+systemctl start pingd || fail 'it does not start as an observer while no member answers'
+status_is 'no member has answered' || fail "its status is $(property StatusText)"
+pingd --name db --bind 127.0.0.1:7950 --http 127.0.0.1:8950 --keyring /etc/pingd/keyring \
+    2> /srv/db.log &
+db=$!
+wait_until 20 lists alive || fail 'it does not observe the member'
+[[ -z $(ss --no-header --listening --udp --tcp 'sport = 7946') ]] || fail 'it has a gossip port'
+pid=$(property MainPID)
+sed -i 's/^observe-interval:.*/observe-interval: 2s/' $settings
+systemctl reload pingd || fail 'an observer is not reloaded'
+# Longer than WatchdogSec.
+sleep 35
+[[ $(property MainPID) == "$pid" ]] || fail 'the watchdog ends an observer'
+status_is '1 of 1 members alive' || fail "its status is $(property StatusText)"
+systemctl stop pingd
+[[ $(property Result) == success ]] || fail "an observer ends with $(property Result)"
+kill "$db"
+cp /srv/member.yaml $settings
+say "observes a cluster, is reloaded, and answers the watchdog"
+
 systemctl start pingd.socket
 [[ $(curl --silent --max-time 20 http://127.0.0.1:8946/healthz) == '{"status":"ok"}' ]] ||
     fail 'its socket does not start it'
