@@ -72,17 +72,18 @@ let cLibraries: [Target] = [
 /// Descriptors, threads, files.
 let edges: [Target] = [
     module("Reactor", "CLinux", "Determinism", heap),
+    module("MemberAddresses", "Wire", "Reactor"),
     module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
     module("TLS", "COpenSSL", "Reactor"),
     module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
     module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
     module("YAMLText", "CYAML"),
-    module("Terminal", "CLinux", "TextForms"),
+    module("Terminal", "CLinux", "TextForms", "JSONText"),
     .target(
         name: "Inspection",
         dependencies: [
             "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-            "TextForms",
+            "TextForms", "MemberAddresses",
         ]
     ),
     .target(
@@ -90,6 +91,7 @@ let edges: [Target] = [
         dependencies: [
             "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
             "Reactor", "Counting", "TextForms", "LinkDiagnosis", logging, metrics, deque,
+            "MemberAddresses",
         ]
     ),
     .target(
@@ -114,13 +116,14 @@ let programs: [Target] = [
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
             "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
+            "Wire", "MemberAddresses",
         ]
     ),
     .executableTarget(
         name: "pingctl",
         dependencies: [
             "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
-            "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity",
+            "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
             argumentParser,
         ]
     ),
@@ -178,6 +181,7 @@ let testing: [Target] = [
         "GatewayAPI",
         "MulticastDNS",
         "Inspection",
+        "LinkDiagnosis",
         data: ["Cases"]
     ),
     tests("Released", "TestNodes", "pingd", "pingctl"),

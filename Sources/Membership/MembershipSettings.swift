@@ -184,31 +184,6 @@ package struct MembershipSettings: Sendable, Equatable {
     }
 }
 
-/// A network in CIDR notation: all addresses that start with the same bits (protocol §15.4).
-package struct NetworkPrefix: Hashable, Sendable {
-    package let address: AddressBytes
-    /// The number of leading bits: at most 32 for IPv4, at most 128 for IPv6.
-    package let bits: Int
-
-    /// `nil` if the address is empty or has fewer bits.
-    package init?(address: AddressBytes, bits: Int) {
-        guard !address.isEmpty, bits >= 0, bits <= Int(address.count) * 8 else { return nil }
-        self.address = address
-        self.bits = bits
-    }
-
-    /// Whether the network contains `candidate`; an IPv4-mapped address counts as IPv4.
-    package func contains(_ candidate: AddressBytes) -> Bool {
-        let candidate = candidate.unmapped
-        guard candidate.count == address.count else { return false }
-        return (0..<Int(address.count)).allSatisfy { index in
-            let counting = min(8, max(0, bits - 8 * index))
-            let mask = UInt8(truncatingIfNeeded: 0xFF00 >> counting)
-            return (candidate[index] ^ address[index]) & mask == 0
-        }
-    }
-}
-
 /// The natural logarithm, computed here so that a run is the same on every machine.
 ///
 /// Splits off the power of two, then sums the series of the inverse hyperbolic tangent. The result

@@ -80,7 +80,7 @@ extension CertificateError: CustomStringConvertible {
         case .expired(let file, let time):
             "the certificate in \(file) expired on \(Self.day(time)); renew it"
         case .notYetValid(let file, let time):
-            "the certificate in \(file) is not valid before \(Self.day(time)); is the clock right?"
+            "the certificate in \(file) is not valid before \(Self.day(time)); check the clock"
         case .noAuthority(let file):
             "\(file) has no certificate of an authority; without one no client could be let in"
         case .binary(let file, let isKey):

@@ -49,6 +49,9 @@ extension StringProtocol {
     /// The text without Unicode's white space at its ends, for what people type.
     package var trimmed: String { String(trimmed(where: \.isWhitespace)) }
 
+    /// The text with a full stop, unless it ends like a sentence, as another program's words may.
+    package var asSentence: String { last.map(".?!".contains) == true ? String(self) : "\(self)." }
+
     /// The text without spaces and tabs at its ends, for headers (OWS, RFC 9110 §5.6.3).
     package var withoutOuterSpace: String {
         String(decoding: Array(utf8).trimmed { $0 == 0x20 || $0 == 0x09 }, as: UTF8.self)

@@ -70,7 +70,7 @@ extension EnvelopeError: CustomStringConvertible {
         switch self {
         case .tooShort(let bytes): "\(bytes) bytes are too short to be encrypted"
         case .unknownVersion(let version): "encryption version \(version) is unknown"
-        case .noKeyFits: "none of the keys here opens it: key or label differs?"
+        case .noKeyFits: "none of the keys here opens it: the key or the label differs"
         case .paddingMalformed: "what was encrypted is padded wrongly"
         }
     }

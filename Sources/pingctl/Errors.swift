@@ -60,8 +60,6 @@ enum PingctlError: Error, Equatable {
     case certificateFailed(String)
     /// Keys or files for TLS that cannot be used; the sentence says why.
     case unusableCredentials(String)
-    /// A file that holds neither a key nor a JSON array of keys.
-    case invalidKeyring(path: String)
     /// This machine has no thread or descriptor left.
     case exhausted(errno: Int32)
     case transfer(TransferError, GatewayURL)
@@ -82,7 +80,7 @@ extension PingctlError {
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
             .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
-            .notUTF8, .invalidTemplate, .unusableCredentials, .invalidKeyring:
+            .notUTF8, .invalidTemplate, .unusableCredentials:
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
@@ -207,8 +205,6 @@ extension PingctlError {
         case .certificateFailed(let reason):
             "cannot make a certificate: \(reason); check ca.key, or use another --folder"
         case .unusableCredentials(let sentence): sentence
-        case .invalidKeyring(let path):
-            "\(path) is not a keyring; write one key in base64, or a JSON array of such keys"
         case .exhausted(let errno): "cannot begin: \(SystemText.of(errno)); try again"
         case .transfer(let error, let server):
             Self.sentence(of: error, server)

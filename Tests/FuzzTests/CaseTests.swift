@@ -28,6 +28,8 @@ import Testing
         Target(name: "lane", check: LaneProperties.check),
         Target(name: "relay", check: RelayProperties.check),
         Target(name: "dns", check: DNSProperties.check),
+        Target(name: "trial-request", check: TrialRequestProperties.check),
+        Target(name: "link-trial", check: LinkTrialProperties.check),
         Target(name: "filter", check: FilterProperties.check),
         Target(name: "glob", check: GlobProperties.check),
         Target(name: "snappy", check: SnappyProperties.check),

@@ -2,7 +2,9 @@
 
 import GatewayAPI
 import Inspection
+import Journal
 import Logging
+import MemberAddresses
 import Reactor
 import TestNodes
 import TestSupport
@@ -19,7 +21,7 @@ import Wire
         let services: GatewayServices
         let served: ServedNode
 
-        init(_ address: String) throws {
+        init(_ address: String, history: MemberHistory = MemberHistory()) throws {
             let given = try #require(GivenAddress(address, defaultPort: 1))
             var looks = ObserverSettings(name: "watcher", addresses: [given])
             looks.look.label = TestLabel.bytes
@@ -27,7 +29,8 @@ import Wire
             observer = try ClusterObserver(looks, logger: .silent)
             var settings = GatewaySettings(version: "1")
             settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-            let parts = GatewayParts(feed: Feed())
+            var parts = GatewayParts(feed: Feed())
+            parts.history = history
             services = GatewayServices(settings, source: observer, parts, logger: .silent)
             let gateway = try Gateway.start(services)
             TestScope.atEnd { await gateway.shutdown(grace: .zero) }
@@ -104,6 +107,27 @@ import Wire
         #expect(try watcher.status().ok)
     }
 
+    @Test func `a restart repeats no member's end, and a forgotten member stays away`() async throws
+    {
+        let (first, second) = try await pair()
+        let journal = try DataFolder().open()
+        TestScope.atEnd { await journal.close() }
+        func restarted(after last: Watcher?) async throws -> Watcher {
+            await last?.services.history.save()
+            return try await Watcher(first.boundAddress, history: .keeping(in: journal))
+        }
+        try await second.leave()
+        try await eventually { () async in first.snapshot.member(named: "second")?.state == .left }
+        let one = try await restarted(after: nil)
+        let before = try await one.look().members.last
+
+        let two = try await restarted(after: one)
+        #expect(try await two.look().members.last == before)
+        #expect(two.services.history.newest(of: "second", limit: 9).map(\.type) == [.memberLeave])
+        #expect(try two.served.ask("POST /members/second/forget", body: []).status == 200)
+        #expect(try await restarted(after: two).look().members.map(\.name) == ["first"])
+    }
+
     @Test func `every operation is served, or says that the gateway only observes`() async throws {
         let watcher = try Watcher(try await Node.forTest("only").boundAddress)
         try await watcher.look()
@@ -169,7 +193,7 @@ import Wire
                 let nodes = table.map {
                     PushNodeState(
                         name: MemberName("m\($0)"),
-                        endpoint: Self.address($0).advertised,
+                        endpoint: Endpoint(Self.address($0)),
                         metadata: [],
                         incarnation: 1,
                         state: 0,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Inspection
+import MemberAddresses
 import Reactor
 import TestSupport
 import Wire
@@ -42,7 +43,7 @@ enum Answer {
     ) -> PushNodeState {
         PushNodeState(
             name: MemberName(name),
-            endpoint: address.advertised,
+            endpoint: Endpoint(address),
             metadata: [],
             incarnation: 1,
             state: Int(state.rawValue),
@@ -124,7 +125,7 @@ extension LookSettings {
     static var forTest: LookSettings {
         var settings = LookSettings()
         settings.timeout = .waitLimit
-        settings.allowedNetworks = [AllowedNetwork(cidr: "127.0.0.1/32")].compactMap { $0 }
+        settings.allowedNetworks = [NetworkPrefix(cidr: "127.0.0.1/32")].compactMap { $0 }
         return settings
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import MemberAddresses
 import Reactor
 import TestSupport
 import Testing
@@ -100,7 +101,9 @@ import Wire
     ])
     func `a network has the addresses with its prefix`(cidr: String, host: String, has: Bool) throws
     {
-        let network = try #require(AllowedNetwork(cidr: cidr))
-        #expect(network.contains(try #require(SocketAddress(literal: host, port: 1))) == has)
+        let network = try #require(NetworkPrefix(cidr: cidr))
+        var settings = LookSettings()
+        settings.allowedNetworks = [network]
+        #expect(settings.allows(try #require(SocketAddress(literal: host, port: 1))) == has)
     }
 }

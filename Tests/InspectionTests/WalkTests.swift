@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Inspection
+import MemberAddresses
 import Reactor
 import TestSupport
 import Testing
@@ -145,7 +146,7 @@ import Wire
     @Test func `an address outside the allowed networks is not dialled`() async throws {
         let member = try ScriptedMember(at: ScriptedMember.freeAddress(), table: { _ in [] })
         var settings = LookSettings.forTest
-        settings.allowedNetworks = [try #require(AllowedNetwork(cidr: "127.0.0.2/32"))]
+        settings.allowedNetworks = [try #require(NetworkPrefix(cidr: "127.0.0.2/32"))]
         let inspector = try Inspector(settings)
         #expect(await inspector.look(at: member.address).failure == .notAllowed)
         #expect(await inspector.ping([member.address]).isEmpty)

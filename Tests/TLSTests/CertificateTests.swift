@@ -134,7 +134,7 @@ import Testing
         let later = problem(server, at: Self.now + 31 * 86_400)
         #expect(later?.description.hasPrefix("the certificate in web1.pem expired on 20") == true)
         let earlier = problem(server, at: Self.now - 86_400)
-        #expect(earlier?.description.hasSuffix("is the clock right?") == true)
+        #expect(earlier?.description.hasSuffix("check the clock") == true)
         #expect(CertificateError.day(1_700_000_000) == "2023-11-14")
     }
 

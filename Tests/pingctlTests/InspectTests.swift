@@ -76,6 +76,16 @@ import Wire
         #expect(found.silent.map(\.reason) == ["cannot connect: Connection refused"])
     }
 
+    @Test func `all is well only with the listed members, and the output says what is unseen`()
+        throws
+    {
+        let address = try member("last", state: [])
+        let page = try inspect(address, "--no-ping")
+        #expect(page.status == 0 && page.output.contains("all is well with the 1 listed member:"))
+        #expect(page.output.contains("unseen   Members that ended more than half a minute ago"))
+        #expect(try body(inspect(address, "--no-ping", "--json")).unseen.count == 2)
+    }
+
     @Test func `a split ends with 1, and foreign names stay text`() throws {
         let (one, two) = (
             try member("a\u{1B}[2J\nb", state: []), try member("c", state: [1, 2, 3])

@@ -114,7 +114,7 @@ import Testing
         .certificateFailed("x"), .foreignAnswer(status: 200, server),
         .foreignAnswer(status: 401, server), .foreignAnswer(status: 407, server),
         .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
-        .membersUnknown(node: "x"), .unusableCredentials("x; y"), .invalidKeyring(path: "x"),
+        .membersUnknown(node: "x"), .unusableCredentials("x; y"),
         .exhausted(errno: 24),
     ]
     private static let losses: [TransferError] = [

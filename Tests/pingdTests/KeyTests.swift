@@ -3,6 +3,7 @@
 import CLinux
 import Foundation
 import Memberlist
+import Terminal
 import TestSupport
 import Testing
 
@@ -35,6 +36,13 @@ import Testing
         #expect(try Settings.read(file: "keyring: \(file.path)").keys == keys)
     }
 
+    @Test func `a keyring may be one key, as Windows saves it`() throws {
+        let file = try Self.file("\u{FEFF}\(Self.key)\r\n")
+        #expect(
+            try Settings.read(["--keyring", file.path]).keys == [Array(repeating: 1, count: 16)]
+        )
+    }
+
     @Test(arguments: [
         ("not base64!", "is not base64; make a key with: head -c 32 /dev/urandom | base64"),
         ("AAAA", "the key has 3 bytes; use 16, 24 or 32"),
@@ -53,14 +61,15 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{}", "PATH is not a keyring; write a JSON array of keys in base64, like [\"…\"]"),
-        ("[1]", "PATH is not a keyring; write a JSON array of keys in base64, like [\"…\"]"),
-        ("[[]]", "PATH is not a keyring; write a JSON array of keys in base64, like [\"…\"]"),
-        ("[", "PATH is not a keyring; write a JSON array of keys in base64, like [\"…\"]"),
+        ("{}", "PATH is not a keyring; write one key in base64, or a JSON array like [\"…\"]"),
+        ("[1]", "PATH is not a keyring; write one key in base64, or a JSON array like [\"…\"]"),
+        ("[[]]", "PATH is not a keyring; write one key in base64, or a JSON array like [\"…\"]"),
+        ("[", "PATH is not a keyring; write one key in base64, or a JSON array like [\"…\"]"),
         (
             "[\n  \"AAAA\",\n]",
-            "PATH:3 is not a keyring; write a JSON array of keys in base64, like [\"…\"]"
+            "PATH:3 is not a keyring; write one key in base64, or a JSON array like [\"…\"]"
         ),
+        ("AAAA\n", "PATH, key 1: the key has 3 bytes; use 16, 24 or 32"),
         ("[]", "PATH has no key; add one, or leave out the file to run without encryption"),
         (
             #"["AQEBAQEBAQEBAQEBAQEBAQ==", "AAAA"]"#,
@@ -131,7 +140,7 @@ import Testing
     @Test func `a keyring that is not there, or endless, is refused`() throws {
         let missing = try Settings.refusal(["--keyring", "/nonexistent"])
         #expect(missing?.exitStatus == .configuration)
-        let long = try Self.file(String(repeating: " ", count: KeyringFile.limitBytes + 1))
+        let long = try Self.file(String(repeating: " ", count: KeyringText.limitBytes + 1))
         let refusal = try Settings.refusal(["--keyring", long.path])
         #expect(
             refusal?.sentence

@@ -304,6 +304,15 @@ def globs():
     yield b"a" * 80 + (b"\n" + b"*a" * 40 + b"b") * 3
 
 
+def trial_requests():
+    yield b"\x01\x05\xdc\x04web1\x05w\xc3\xa9b2"
+    yield b"\x00\x00\x00" + b"\x01a" * 64
+
+
+def link_trials():
+    yield bytes([24, 1, 4, 0, 64, 0, 1, 1, 1, 0, 0, 90, 255, 255, 255])
+
+
 def looks(key):
     """A field of what real clusters have answered."""
     for file in sorted((VECTORS / "clusters").glob("*.json")):
@@ -330,6 +339,7 @@ TARGETS = {
     "http": http, "response": response, "request": request,
     "chunked": chunked, "target": target, "json": json_texts, "lines": json_lines,
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
+    "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states,
 }
 

@@ -6,6 +6,7 @@ import HTTPServer
 import Journal
 import LinkDiagnosis
 import Memberlist
+import TextForms
 
 /// Finds what is full, failing or slow at one node.
 ///
@@ -41,7 +42,7 @@ enum NodeFindings {
         guard let readiness = node.readiness, !readiness.isLeaving, node.uptime > joinTime,
             !readiness.isReady || readiness.isIncompatible && !readiness.hasJoined
         else { return node.knowsMembers ? [] : [searching(node)] }
-        let reasons = readiness.joinFailures.map { "\($0)." }
+        let reasons = readiness.joinFailures.map { "\($0)".asSentence }
         let summary =
             readiness.isRefused
             ? "\(node.name) was refused by the cluster that it is to join."

@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 import Journal
 import Memberlist
+import TextForms
 
 /// The node and the members it knows.
 extension Problem {
@@ -130,7 +131,7 @@ extension Problem {
 
     /// The keyring's file could not be written.
     static func keyringNotSaved(_ reason: String) -> Problem {
-        let detail = "Nothing was changed: \(reason)."
+        let detail = "Nothing was changed: \(reason)".asSentence
         return Problem(.internalServerError, "keyring-not-saved", detail, retry: .possible)
     }
 
@@ -146,7 +147,7 @@ extension Problem {
 /// The journal, and the consumers and the outbox in it.
 extension Problem {
     static func journal(_ error: JournalError) -> Problem {
-        let detail = "Nothing was done: \(error)."
+        let detail = "Nothing was done: \(error)".asSentence
         switch error {
         case .tooLarge(_, let limit):
             return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)

@@ -8,6 +8,7 @@ package import Logging
 package import Memberlist
 package import Reactor
 import Synchronization
+import TextForms
 
 /// What an observer looks at, and how.
 package struct ObserverSettings: Sendable {
@@ -103,7 +104,7 @@ package final class ClusterObserver: MemberSource {
     }
 
     /// Looks at the cluster and tells `delegate` of its changes, until the task is cancelled.
-    package func run(for delegate: some NodeDelegate) async {
+    package func run(for delegate: GatewayServices) async {
         async let measuring: Void = measure(for: delegate)
         while !Task.isCancelled {
             let (begun, interval) = (MonotonicClock.now, settings.interval)
@@ -126,7 +127,7 @@ package final class ClusterObserver: MemberSource {
     }
 
     /// Carries out one round; rounds must not overlap.
-    func lookOnce(for delegate: some NodeDelegate) async {
+    func lookOnce(for delegate: GatewayServices) async {
         let (given, inspector) = state.withLock { ($0.settings.addresses, $0.inspector) }
         let found: GivenAddressLookup.Found = await lookup.find(given)
         var next: Progress = progress.withLock { $0 }
@@ -138,6 +139,7 @@ package final class ClusterObserver: MemberSource {
             events = next.members.update(
                 fresh: next.cycle.fresh.members.map(\.member),
                 all: next.cycle.survey.members,
+                former: delegate.history.formerMembers,
                 at: WallClock.microseconds / 1_000
             )
         }
@@ -261,5 +263,5 @@ extension ClusterObserver.Round {
     }
 
     /// Why the first of these addresses are silent, a sentence each.
-    var reasons: [String] { silent.prefix(5).map { "\($0.member): \($0.reason)." } }
+    var reasons: [String] { silent.prefix(5).map { "\($0.member): \($0.reason)".asSentence } }
 }

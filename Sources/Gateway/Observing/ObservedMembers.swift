@@ -20,17 +20,22 @@ struct ObservedMembers: Sendable {
     /// - Parameters:
     ///   - fresh: the members in the tables of this round.
     ///   - all: the members in the latest table of every address, however old.
+    ///   - former: the members whose end the history has, also from before a restart.
     ///   - now: milliseconds since 1970.
     /// - Returns: the changes since the round before.
     mutating func update(
         fresh: [ListedMember],
         all: [SurveyedMember],
+        former: [String: FormerMembers.Entry],
         at now: Int64
     ) -> [MemberEvent] {
         var next: [MemberName: Member] = [:]
         var events: [MemberEvent] = []
         for listed in fresh where next.count < Self.limit {
-            let before: Member? = members[listed.name]
+            // A higher incarnation shows that the member has lived again since that end.
+            let ended: Member? = (former[listed.name.text]?.member)
+                .flatMap { listed.incarnation.rawValue <= $0.incarnation ? $0 : nil }
+            let before: Member? = members[listed.name] ?? ended
             guard let member = Member(listed, following: before, at: now) else { continue }
             next[listed.name] = member
             events += Self.changes(from: before, to: member)

@@ -2,7 +2,6 @@
 
 package import Reactor
 import TextForms
-package import Wire
 
 /// A gossip address as a user gives it: `host` or `host:port`.
 package struct GivenAddress: Hashable, Sendable {
@@ -31,51 +30,7 @@ package struct GivenAddress: Hashable, Sendable {
     }
 }
 
-/// A network in CIDR notation, within which addresses may be asked.
-package struct AllowedNetwork: Hashable, Sendable {
-    /// The leading bits, with IPv4 in its mapped form.
-    private let prefix: UInt128
-    /// The number of bits behind them.
-    private let freeBits: Int
-    private let isIPv4: Bool
-
-    /// Parses `10.0.0.0/8` or `fd00::/8`; `nil` for any other text.
-    package init?(cidr text: String) {
-        let parts = text.parts(separatedBy: "/")
-        guard parts.count == 2, let address = SocketAddress(literal: parts[0], port: 0),
-            address == address.unmapped, let bits = HostPort.portNumber(parts[1])
-        else { return nil }
-        isIPv4 = address.isIPv4
-        freeBits = (isIPv4 ? 32 : 128) - Int(bits)
-        guard freeBits >= 0 else { return nil }
-        prefix = address.bits >> freeBits
-    }
-
-    package func contains(_ address: SocketAddress) -> Bool {
-        address.isIPv4 == isIPv4 && address.bits >> freeBits == prefix
-    }
-}
-
 extension SocketAddress {
-    /// The address at which a member is asked; `nil` if the address or the port is missing.
-    package init?(advertised endpoint: Endpoint) {
-        guard endpoint.isUsable else { return nil }
-        let plain = endpoint.address.unmapped
-        if let number = plain.ipv4 {
-            self = .ipv4(address: number, port: endpoint.port)
-        } else if let (high, low) = plain.ipv6Halves {
-            self = .ipv6(high: high, low: low, port: endpoint.port, scope: 0)
-        } else {
-            return nil
-        }
-    }
-
-    /// The address as messages have it, IPv4 in four bytes.
-    package var advertised: Endpoint {
-        let bytes = withUnsafeBytes(of: bits.bigEndian) { AddressBytes($0) }
-        return Endpoint(address: bytes?.unmapped ?? .none, port: port)
-    }
-
     var isIPv4: Bool { if case .ipv4 = unmapped { true } else { false } }
 
     /// The sixteen bytes of the address, with IPv4 in its mapped form.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import MemberAddresses
 package import Reactor
 package import TLS
-import Wire
+package import Wire
 package import WireSecurity
 
 /// How members are asked, and within which limits.
@@ -25,14 +26,15 @@ package struct LookSettings: Sendable {
     /// The time for one look, from dialling to the last byte.
     package var timeout: Duration = .seconds(5)
     /// Only addresses within these networks are asked; empty: any.
-    package var allowedNetworks: [AllowedNetwork] = []
+    package var allowedNetworks: [NetworkPrefix] = []
     /// The time of day in milliseconds since 1970, with which views are stamped.
     package var clock: @Sendable () -> Int64 = { WallClock.microseconds / 1_000 }
 
     package init() {}
 
     package func allows(_ address: SocketAddress) -> Bool {
-        allowedNetworks.isEmpty || allowedNetworks.contains { $0.contains(address) }
+        allowedNetworks.isEmpty
+            || allowedNetworks.contains { $0.contains(Endpoint(address).address) }
     }
 
     /// The transports to try at an address, in this order.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import MemberAddresses
 package import Reactor
 import Serf
 package import Wire
@@ -94,7 +95,7 @@ extension ListedMember {
         guard let state = UInt8(exactly: entry.state).flatMap(MemberState.init) else { return nil }
         self.init(
             name: entry.name,
-            address: SocketAddress(advertised: entry.endpoint),
+            address: entry.endpoint.socketAddress,
             state: state,
             incarnation: entry.incarnation,
             metadata: entry.metadata,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import MemberAddresses
 import Reactor
 import Wire
 
@@ -119,7 +120,7 @@ struct PacketPing: Sendable {
         return .indirectPing(
             IndirectPing(
                 sequenceNumber: number,
-                target: target.address.advertised,
+                target: Endpoint(target.address),
                 node: target.name,
                 wantsNack: true
             )

@@ -2,6 +2,7 @@
 
 import Determinism
 package import LinkDiagnosis
+import MemberAddresses
 import Membership
 import Reactor
 import Wire

@@ -2,6 +2,7 @@
 
 import Determinism
 import JSONText
+import MemberAddresses
 import Membership
 import Reactor
 package import Wire

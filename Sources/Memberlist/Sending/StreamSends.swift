@@ -2,6 +2,7 @@
 
 import DequeModule
 import Determinism
+import MemberAddresses
 import Reactor
 import Wire
 

@@ -3,6 +3,7 @@
 import Determinism
 import LinkDiagnosis
 import Logging
+import MemberAddresses
 import Membership
 import Reactor
 import Wire

@@ -2,6 +2,7 @@
 
 import Determinism
 import Logging
+import MemberAddresses
 import Reactor
 import Wire
 

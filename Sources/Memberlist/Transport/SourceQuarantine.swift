@@ -2,6 +2,7 @@
 
 import Determinism
 import Logging
+import MemberAddresses
 import Membership
 import Reactor
 import Wire

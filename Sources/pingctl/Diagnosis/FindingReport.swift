@@ -21,14 +21,16 @@ struct FindingReport {
     }
 
     /// Adds the first line: the verdict, and `details` if there are any.
-    mutating func add(_ verdict: Verdict, _ details: String) {
+    ///
+    /// - `scope`: words behind the verdict that say for what it holds.
+    mutating func add(_ verdict: Verdict, within scope: String = "", _ details: String) {
         let (words, colour): (String, Table.Colour) =
             switch verdict {
             case .well: ("all is well", .green)
             case .wrong: ("something is wrong", .red)
             case .unknown: ("not known", .yellow)
             }
-        page.add(details, behind: words + (details.isEmpty ? "" : ": "), colour: colour)
+        page.add(details, behind: words + scope + (details.isEmpty ? "" : ": "), colour: colour)
     }
 
     /// Adds what could not be checked, below an empty line.

@@ -20,6 +20,7 @@ struct InspectCommand: GatewayCommand {
             Grafana's dskit (Loki, Mimir, Tempo).
 
             A split shows only if an address of each part is given, so name all that you know. \
+            A member that the cluster has forgotten does not show; pingd --observe remembers it. \
             The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
             known. docs/inspect.md explains the findings.
 

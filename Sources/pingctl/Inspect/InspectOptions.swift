@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import FoundationEssentials
 import Inspection
+import MemberAddresses
 import TLS
 import Terminal
 import TextForms
@@ -11,7 +11,6 @@ import WireSecurity
 
 /// What a stranger needs to be answered by a cluster: transport, keys, label and certificates.
 struct ClusterAccessOptions: ParsableArguments {
-    private static let keyringBytes: Int = 65_536
     /// Room for all authorities that a system trusts.
     private static let certificateBytes: Int = 1 << 20
 
@@ -91,7 +90,7 @@ struct ClusterAccessOptions: ParsableArguments {
 
     func validate() throws {
         try ConnectionOptions.checkKey(clientKey, for: clientCert)
-        if let key, Self.decoded(key) == nil {
+        if let key, (try? KeyringText.key(key)) == nil {
             throw ValidationError("--key must be 16, 24 or 32 bytes in base64")
         }
         guard (label ?? "").utf8.count <= WireLimits.labelBytes else {
@@ -105,7 +104,7 @@ struct ClusterAccessOptions: ParsableArguments {
         if let tlsServerName, GivenAddress(tlsServerName, defaultPort: 1)?.host != tlsServerName {
             throw ValidationError("--tls-server-name must be a host name or an IP address")
         }
-        for text in networks where AllowedNetwork(cidr: text) == nil {
+        for text in networks where NetworkPrefix(cidr: text) == nil {
             throw ValidationError("\"\(text)\" is not a network; write it like 10.0.0.0/8")
         }
     }
@@ -116,9 +115,9 @@ struct ClusterAccessOptions: ParsableArguments {
         settings.transport = kind?.transport(withTLS: usesTLS)
         settings.label = Array((label ?? "").utf8)
         settings.serverName = tlsServerName
-        settings.allowedNetworks = networks.compactMap(AllowedNetwork.init)
+        settings.allowedNetworks = networks.compactMap { NetworkPrefix(cidr: $0) }
         if usesTLS { settings.trust = try trust() }
-        var keys = key.flatMap(Self.decoded).map { [$0] } ?? []
+        var keys = key.flatMap { try? [KeyringText.key($0)] } ?? []
         if let keyring { keys += try Self.keys(in: keyring) }
         do {
             settings.keyring = try Keyring(keys)
@@ -128,20 +127,13 @@ struct ClusterAccessOptions: ParsableArguments {
         return settings
     }
 
-    private static func decoded(_ key: String) -> [UInt8]? {
-        Data(base64Encoded: key[...].trimmed).flatMap {
-            Keyring.keySizes.contains($0.count) ? Array($0) : nil
-        }
-    }
-
     private static func keys(in path: String) throws(PingctlError) -> [[UInt8]] {
-        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: keyringBytes))
-        let texts =
-            (try? JSONDecoder().decode([String].self, from: Data(bytes)))
-            ?? [String(decoding: bytes, as: UTF8.self)]
-        let keys = texts.compactMap(decoded)
-        guard !keys.isEmpty, keys.count == texts.count else { throw .invalidKeyring(path: path) }
-        return keys
+        let bytes = try InputFile.named(path, limitBytes: KeyringText.limitBytes)
+        do {
+            return try KeyringText.keys(bytes, in: path)
+        } catch {
+            throw .unusableCredentials(error.sentence)
+        }
     }
 
     private func trust() throws(PingctlError) -> ServerTrust {

@@ -73,6 +73,8 @@ struct InspectionBody: APIBody {
     var ok: Bool
     var verdict: String
     var unchecked: [String]
+    /// What a look cannot show, a sentence each; the verdict says nothing about it.
+    var unseen: [String]
     var at: String
     /// `nil` if no member has answered, like `counts`, `members` and `state`.
     var program: String?
@@ -99,6 +101,7 @@ struct InspectionBody: APIBody {
         ok = report.verdict == .well
         verdict = report.verdict.rawValue
         unchecked = report.unchecked
+        unseen = survey.program.map(Self.unseen) ?? []
         at = Timestamp.rfc3339(unixMilliseconds: ElapsedTime.present)
         (asked, answered) = (report.asked, report.answered)
         (silent, findings) = (report.silent, report.findings)
@@ -131,6 +134,18 @@ struct InspectionBody: APIBody {
         events = survey.events.map {
             Event(lamportTime: $0.time, name: $0.name, payloadBase64: Base64.encode($0.payload))
         }
+    }
+
+    private static func unseen(in program: GossipProgram) -> [String] {
+        let forgotten: String =
+            switch program {
+            case .serf, .consul, .nomad:
+                "Members that failed so long ago that \(program.title) has forgotten them."
+            case .dskit: "Members that ended more than half a minute ago, and are in no ring."
+            case .alertmanager, .memberlist:
+                "Members that ended more than half a minute ago: the tables forget them."
+            }
+        return [forgotten, "A part that has split off, unless one of its addresses was given."]
     }
 
     private static func instances(of survey: ClusterSurvey) -> [Instance] {

@@ -140,13 +140,21 @@ struct InspectionPage {
         var report = FindingReport(for: console, at: body.at)
         let count = FindingReport.count(body.findings)
         let asked = body.asked == 1 ? "1 address" : "\(body.asked) addresses"
+        let verdict = Verdict(body.verdict, ok: body.ok)
+        let living = body.counts.map { $0.alive + $0.suspect } ?? 0
+        let listed = living == 1 ? "the 1 listed member" : "the \(living) listed members"
         report.add(
-            Verdict(body.verdict, ok: body.ok),
+            verdict,
+            within: verdict == .well ? " with \(listed)" : "",
             "\(body.answered) of \(asked) answered"
                 + (count.isEmpty ? "" : "; \(count)")
         )
         for finding in body.findings { report.add(finding, showsEvidence: true) }
         report.add(unchecked: body.unchecked)
+        if verdict == .well {
+            report.addEmptyLine()
+            for sentence in body.unseen { report.add(sentence, behind: "unseen   ") }
+        }
         if !body.silent.isEmpty { report.addEmptyLine() }
         let limit = console.layout.isWide ? Int.max : Self.linesPerReason
         var lines: [String: Int] = [:]

@@ -58,7 +58,7 @@ enum ClusterSettingGroup: SettingGroup {
             ),
         Setting("keyring", \.keyring, keyring).reloadable
             .help(
-                "File with a JSON array of keys, readable by its owner and group only. "
+                "File with one key or a JSON array of keys, readable by its owner and group only. "
                     + "The first key encrypts, all decrypt. If the file does not exist, it is "
                     + "created from --key; if it exists, --key is ignored."
             ),

@@ -2,8 +2,10 @@
 
 import Gateway
 import Inspection
+import MemberAddresses
 import Memberlist
 import TLS
+import Wire
 import WireSecurity
 
 /// The cluster that pingd watches without joining it.
@@ -96,7 +98,7 @@ extension Configuration {
         guard let keyring = try? Keyring(keys) else { throw refusal("key", "the key is not valid") }
         look.keyring = keyring
         look.allowedNetworks = try node.cidrsAllowed.map { text throws(StartFailure) in
-            guard let network = AllowedNetwork(cidr: text) else {
+            guard let network = NetworkPrefix(cidr: text) else {
                 throw refusal("cidrs-allowed", "\(text.quoted) is not a network like 10.0.0.0/8")
             }
             return network

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import Gateway
 import GatewayAPI
 import Glibc
@@ -12,9 +11,6 @@ import TextForms
 ///
 /// The first key encrypts. The file is for its owner and its group alone.
 enum KeyringFile {
-    /// Room for hundreds of keys; a cluster has two at most times.
-    static let limitBytes = 65_536
-
     /// Whether a file is at `path`, readable or not.
     static func exists(_ path: String) -> Bool {
         var facts = stat()
@@ -23,7 +19,7 @@ enum KeyringFile {
 
     /// Reads at least one key.
     static func read(path: String) throws(SettingError) -> [[UInt8]] {
-        let file = try readSecrets(path, limitBytes: limitBytes)
+        let file = try readSecrets(path, limitBytes: KeyringText.limitBytes)
         guard file.access.isPrivate else {
             throw SettingError(
                 "every user of this machine may use \(path); change that with: chmod 600 "
@@ -31,40 +27,10 @@ enum KeyringFile {
                 ofTarget: true
             )
         }
-        let texts = try strings(file.bytes, path)
-        guard !texts.isEmpty else {
-            throw SettingError(
-                "\(path) has no key; add one, or leave out the file to run without encryption",
-                ofTarget: true
-            )
-        }
-        return try texts.enumerated().map { index, text throws(SettingError) in
-            do throws(SettingError) {
-                return try KeyText.key(text)
-            } catch {
-                throw SettingError("\(path), key \(index + 1): \(error.sentence)", ofTarget: true)
-            }
-        }
-    }
-
-    private static func strings(
-        _ bytes: [UInt8],
-        _ path: String
-    ) throws(SettingError) -> [String] {
-        var reader = JSONReader(bytes, maximumDepth: 1)
-        var strings: [String] = []
-        do throws(JSONError) {
-            try reader.enterArray()
-            while try reader.nextElement() { strings.append(try reader.string()) }
-            try reader.finish()
-            return strings
+        do {
+            return try KeyringText.keys(file.bytes, in: path)
         } catch {
-            let line = 1 + bytes.prefix(reader.offset).count { $0 == 0x0A }
-            throw SettingError(
-                "\(path)\(line == 1 ? "" : ":\(line)") is not a keyring; "
-                    + "write a JSON array of keys in base64, like [\"…\"]",
-                ofTarget: true
-            )
+            throw SettingError(error.sentence, ofTarget: true)
         }
     }
 }
@@ -124,21 +90,14 @@ extension KeyringFile {
     }
 }
 
-/// A key of gossip in base64 (RFC 4648 §4), as Serf has it.
+/// The value of `--key`.
 enum KeyText {
-    /// Bytes for AES-128, AES-192 and AES-256.
-    private static let sizes = [16, 24, 32]
-
-    /// Reads a key; files and variables often have a line end behind it.
     static func key(_ text: String) throws(SettingError) -> [UInt8] {
-        // `Base64` would refuse a key whose last digit has spare bits set, which Serf accepts.
-        guard let data = Data(base64Encoded: text[...].trimmed) else {
-            throw SettingError("is not base64; make a key with: head -c 32 /dev/urandom | base64")
+        do {
+            return try KeyringText.key(text)
+        } catch {
+            throw SettingError(error.sentence)
         }
-        guard sizes.contains(data.count) else {
-            throw SettingError("the key has \(data.count) bytes; use 16, 24 or 32")
-        }
-        return Array(data)
     }
 }
 
