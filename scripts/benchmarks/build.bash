@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Builds what is measured: pingd as packaged, and the Go and C programs beside it. Sourced; sets
-# pingd, gogateway, gomembers, gobatches and bareloop.
+# pingd (unless it is set), gogateway, gomembers, gobatches and bareloop.
 
 source scripts/build.bash
-pingd=$(release_program pingd)
+[[ -n ${pingd:-} ]] || pingd=$(release_program pingd)
+mkdir -p "$release_folder"
 gogateway=$release_folder/gogateway
 gomembers=$release_folder/gomembers
 gobatches=$release_folder/gobatches

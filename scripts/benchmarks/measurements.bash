@@ -22,6 +22,8 @@ load() {
         cat "$scratch/wrk" >&2
         exit 1
     fi
+    grep -Eq '^ *[1-9][0-9]* requests in ' "$scratch/wrk" ||
+        { echo "bench: no request was answered; is the machine busy?" >&2; exit 1; }
     awk -v ticks=$((after - before)) -v hertz="$(getconf CLK_TCK)" -v prefix="$prefix" '
         function ms(text) {
             if (text ~ /us$/) return text / 1000

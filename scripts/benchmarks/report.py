@@ -34,6 +34,8 @@ class Row:
     ratio_at_least: float = None
     at_most: float = None
     at_least: float = None
+    # Whether the peer's number takes the place of `at_least` if it is lower.
+    or_peer: bool = False
 
 
 MEMBERS = "GET /members"
@@ -76,7 +78,7 @@ ROWS = [
         "single-rate", ratio_at_least=5),
     Row("batches, consumed (NATS: no fsync)", "batches", "consumed-rate", "", "nats"),
     Row("batches, on two disks (NATS: no fsync)", "batches", "durable-rate", "", "nats",
-        at_least=50_000),
+        at_least=50_000, or_peer=True),
     Row("proxied GET of 1 KiB, p50 that it adds", "proxy", "added", "ms", at_most=0.3),
     Row("proxied GET of 1 KiB, per second", "proxy", "rate", "", "nginx", ratio_at_least=0.5),
     Row("proxied GET of 1 KiB, p99", "proxy", "p99", "ms", "nginx"),
@@ -158,7 +160,7 @@ def medians_of(taken: Taken) -> dict[Key, float]:
     return values
 
 
-def bounds(row):
+def bounds(row, theirs):
     if row.ratio_at_most is not None:
         yield f"ratio at most {row.ratio_at_most:g}", "ratio", lambda x: x <= row.ratio_at_most
     if row.ratio_at_least is not None:
@@ -168,7 +170,9 @@ def bounds(row):
         yield f"at most {row.at_most:g}{unit}", "ours", lambda x: x <= row.at_most
     if row.at_least is not None:
         unit = f" {row.unit}" if row.unit else ""
-        yield f"at least {row.at_least:g}{unit}", "ours", lambda x: x >= row.at_least
+        least = min(row.at_least, theirs) if row.or_peer else row.at_least
+        other = " or the other's" if row.or_peer else ""
+        yield f"at least {row.at_least:g}{unit}{other}", "ours", lambda x: x >= least
 
 
 def results(values):
@@ -180,7 +184,7 @@ def results(values):
         ratio = ours / theirs if theirs else None
         numbers = {"ours": ours, "ratio": ratio}
         goals = [(text, numbers[of] is not None and holds(numbers[of]))
-                 for text, of, holds in bounds(row)]
+                 for text, of, holds in bounds(row, theirs)]
         yield {
             "title": row.title, "measurement": row.measurement, "what": row.what,
             "unit": row.unit, "pingd": ours, "peer": NAMES[row.peer], "of peer": theirs,

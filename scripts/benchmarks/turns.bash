@@ -57,6 +57,8 @@ in_turns() {
 # run_wrk SECONDS WRK-ARGUMENTS...: prints a report of wrk for each turn.
 run_wrk() {
     [[ -n $side ]] || { wrk --duration "$@"; return; }
+    # A short turn would end before its connections have finished their handshakes.
+    [[ $* != *https://* ]] || { in_turns 1 wrk --duration "$@"; return; }
     # wrk takes only whole seconds. After SIGINT it ends at its next tenth of a second.
     in_turns $((10 * $1)) timeout --foreground --preserve-status --signal INT 0.08 wrk "${@:2}"
 }
