@@ -107,7 +107,6 @@ extension Participant {
         suspicions.drop(name)
         if !accusationsRepeated.isEmpty { accusationsRepeated.remove(name) }
         claims.remove(name)
-        awaited.remove(name)
         statistics.aliveAccepted += 1
         enqueueBroadcast(news)
         // A message without all version bytes keeps the versions that are known.
@@ -121,6 +120,7 @@ extension Participant {
         }
         followInRing(slot)
         let new = table[slot]
+        welcomeBack(new)
         updateLostMembers(new, isDead: false, at: now)
         reportRefutation(by: new, after: old)
         switch old.state {

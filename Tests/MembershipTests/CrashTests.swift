@@ -77,7 +77,7 @@ extension MembershipSettings {
         )
         let facts = watcher.outputs.evidence.map(\.fact)
         guard case .probeMissed(let probe, _) = facts[1] else { throw TestFailure("\(facts)") }
-        #expect(probe.helpers.map(\.answer) == [.refused, .silent, .refused])
+        #expect(probe.helpers.map(\.answer) == [.refused, .refused])
         #expect(facts.last == .crashed(by: nil))
     }
 

@@ -74,6 +74,7 @@ import Wire
         cluster.apply(.restart(3))
         cluster.run(to: cluster.now + .seconds(3))
         #expect((0..<8).allSatisfy { cluster.view($0, of: 3) == .alive })
+        #expect(cluster.disagreement == nil)
         #expect(cluster.checker.violations == [])
     }
 }

@@ -75,8 +75,12 @@ struct CrashCheck: Sendable {
     }
 
     /// What was tried, in the form of a probe that has failed.
+    ///
+    /// Witnesses without an answer are left out, since the verdict may come before their time ends.
     func evidence(healthScore: Int, at now: Instant) -> ProbeEvidence {
-        var evidence = ProbeEvidence(helpers: witnesses.map(\.helper))
+        var evidence = ProbeEvidence(
+            helpers: witnesses.map(\.helper).filter { $0.answer != .silent }
+        )
         evidence.duration = max(.zero, now - startedAt)
         evidence.isFailed = true
         evidence.streamPing = .failed(.refused)
@@ -130,9 +134,14 @@ struct AwaitedMembers: Sendable {
         if isSought { sought.append(name) }
     }
 
-    mutating func remove(_ name: MemberName) {
-        guard !ends.isEmpty, ends.removeValue(forKey: name) != nil else { return }
-        sought.removeAll { $0 == name }
+    /// Returns whether this node was pinging the member.
+    @discardableResult
+    mutating func remove(_ name: MemberName) -> Bool {
+        guard !ends.isEmpty, ends.removeValue(forKey: name) != nil,
+            let index = sought.firstIndex(of: name)
+        else { return false }
+        sought.remove(at: index)
+        return true
     }
 
     /// The members to ping now.

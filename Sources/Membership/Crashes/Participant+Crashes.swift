@@ -228,7 +228,7 @@ extension Participant {
         }
         // Probes take about three intervals to suspect a member.
         let end = now + settings.probeInterval * 3 + suspicion
-        let isSought = check != nil || ring.watched.contains(former.name)
+        let isSought = message.from == name || ring.watched.contains(former.name)
         awaited.insert(former.name, until: end, isSought: isSought)
     }
 
@@ -244,6 +244,12 @@ extension Participant {
 
     /// Until when a dead member still takes messages and calls; `nil` if it never did.
     package mutating func awaitedUntil(_ name: MemberName) -> Instant? { awaited[name] }
+
+    /// Ends the wait for a member that is back, and tells it of the others, which it may not know.
+    mutating func welcomeBack(_ member: Member) {
+        guard awaited.remove(member.name) else { return }
+        outputs.append(.openStream(nextStream(), to: member.endpoint, .pushPull(join: false)))
+    }
 
     /// Pings crashed members with the verdict, as a probe pings a suspect with the accusation.
     mutating func seekAwaitedMembers(at now: Instant) {
