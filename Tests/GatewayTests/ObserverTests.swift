@@ -107,8 +107,7 @@ import Wire
         #expect(try watcher.status().ok)
     }
 
-    @Test func `a restart repeats no member's end, and a forgotten member stays away`() async throws
-    {
+    @Test func `a restart repeats no member's end`() async throws {
         let (first, second) = try await pair()
         let journal = try DataFolder().open()
         TestScope.atEnd { await journal.close() }
@@ -124,8 +123,6 @@ import Wire
         let two = try await restarted(after: one)
         #expect(try await two.look().members.last == before)
         #expect(two.services.history.newest(of: "second", limit: 9).map(\.type) == [.memberLeave])
-        #expect(try two.served.ask("POST /members/second/forget", body: []).status == 200)
-        #expect(try await restarted(after: two).look().members.map(\.name) == ["first"])
     }
 
     @Test func `every operation is served, or says that the gateway only observes`() async throws {

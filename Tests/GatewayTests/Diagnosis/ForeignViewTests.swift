@@ -27,7 +27,7 @@ import Wire
                 endpoint: Endpoint(address: AddressBytes(127, 0, 0, 1), port: 1),
                 metadata: [],
                 incarnation: 1,
-                state: state.rawValue,
+                state: Int(state.rawValue),
                 versions: .standard
             )
         }
