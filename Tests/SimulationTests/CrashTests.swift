@@ -12,7 +12,7 @@ import Wire
     private static func cluster(_ nodes: Int, seed: UInt64 = 1) -> Cluster {
         var settings = ClusterSettings(nodes: nodes)
         (settings.membership.detectsCrashes, settings.membership.reportsEvidence) = (true, true)
-        (settings.startsAcquainted, settings.joinList) = (true, 0)
+        (settings.startsAcquainted, settings.followsViews, settings.joinList) = (true, false, 0)
         settings.plan.add(.healAll, at: .origin)
         var cluster = Cluster(settings, seed: seed)
         cluster.run(to: .origin + .seconds(3))

@@ -37,6 +37,8 @@ final class CallEndpoint: DeadlineHandler {
     /// The number of the frame with the call.
     private var frame: UInt64 = 0
 
+    /// Whether the member was already dead, and perhaps restarting, when the call was made.
+    private let isForDead: Bool
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
@@ -55,6 +57,7 @@ final class CallEndpoint: DeadlineHandler {
         self.observer = observer
         self.peer = peer
         self.calls = calls
+        isForDead = peer?.losesCallsWithConnection ?? false
     }
 
     var isEnded: Bool { if case .ended = route { true } else { false } }
@@ -140,7 +143,7 @@ final class CallEndpoint: DeadlineHandler {
     /// The call has waited too long for its lane, or for a reply within this node.
     func deadlineHasCome() {
         timer = nil
-        guard let other else { return end(peer?.lane.current == nil ? .unreachable : .overloaded) }
+        guard let other else { return end(peer?.lane.current == nil ? unsentFailure : .overloaded) }
         end(.deadline)
         other.end(.deadline)
     }
@@ -292,7 +295,7 @@ final class CallEndpoint: DeadlineHandler {
     /// The other node has cancelled the call, or its deadline has passed.
     func cancelled(_ status: LaneStatus) {
         guard case .outgoing = id, status == .deadline else { return end(.cancelled) }
-        end(wasSent ? .deadline : .unreachable)
+        end(wasSent ? .deadline : unsentFailure)
     }
 
     /// The other node is dead; should it come back, the lane tells it that the call is over.
@@ -302,17 +305,22 @@ final class CallEndpoint: DeadlineHandler {
         let wasSent = wasSent
         onLane { $0.cancel($1, .cancelled) }
         guard case .outgoing = id else { return end(.cancelled) }
-        end(wasSent ? .forgotten : .unreachable)
+        end(wasSent ? .forgotten : unsentFailure)
     }
 
     /// The lane has ended.
     func dropped() {
         guard case .outgoing = id else { return end(.cancelled) }
-        end(wasSent ? .forgotten : .unreachable)
+        end(wasSent ? .forgotten : unsentFailure)
     }
 
     /// Whether this node has made the call and has not written it, so that a restart does no harm.
     var isUnsent: Bool { if case .outgoing = id { !wasSent } else { false } }
+
+    /// Why a call has ended that the other node has never had.
+    private var unsentFailure: CallFailure {
+        isForDead && peer?.losesCallsWithConnection == true ? .memberNotAlive : .unreachable
+    }
 
     private var wasSent: Bool {
         if case .lane = route { peer?.lane.wasWritten(frame) == true } else { false }

@@ -228,7 +228,9 @@ extension Participant {
         }
         // Probes take about three intervals to suspect a member.
         let end = now + settings.probeInterval * 3 + suspicion
-        let isSought = message.from == name || ring.watched.contains(former.name)
+        // Only on evidence: to a slow node, which reads its gossip late, every death is sudden.
+        let isRefused = message.isRefused || check?.isRefused == true
+        let isSought = isRefused && (message.from == name || ring.watched.contains(former.name))
         awaited.insert(former.name, until: end, isSought: isSought)
     }
 
