@@ -916,7 +916,9 @@ paths:
         - name: id
           in: path
           required: true
-          description: The `id` from the response to `POST /send`.
+          description: >-
+            The `id` from the response to `POST /send`; for a durable batch its `id`, a dot, and the
+            number of a line.
           schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
       responses:
         '200':

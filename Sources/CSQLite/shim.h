@@ -19,6 +19,13 @@ static inline int csqlite_bind_blob(
     return sqlite3_bind_blob64(statement, index, bytes, count, SQLITE_TRANSIENT);
 }
 
+/// Binds the bytes themselves, which must stay until the parameter is bound anew or cleared.
+static inline int csqlite_bind_lent_blob(
+    sqlite3_stmt *statement, int index, const void *bytes, int count
+) {
+    return sqlite3_bind_blob(statement, index, bytes, count, SQLITE_STATIC);
+}
+
 /// Binds a copy of the UTF-8 text.
 static inline int csqlite_bind_text(
     sqlite3_stmt *statement, int index, const char *text, sqlite3_uint64 count

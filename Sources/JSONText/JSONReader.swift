@@ -14,7 +14,7 @@ package struct JSONReader {
     private var openObjects: [KeySet] = []
     private var depth = 0
     /// Whether the next value is the first of its container, and has no comma before it.
-    private var atStart = true
+    var atStart = true
 
     /// - Parameters:
     ///   - bytes: the complete text.
@@ -96,8 +96,8 @@ package struct JSONReader {
         case .array:
             try enterArray()
             while try nextElement() { try skip() }
-        case .string: _ = try string()
-        case .number: _ = try number()
+        case .string: try skipString()
+        case .number: if plainUnsigned() == nil { _ = try number() }
         case .bool: _ = try bool()
         case .null: try null()
         }
@@ -199,6 +199,20 @@ extension JSONReader {
         return text
     }
 
+    /// Skips a string; the usual one, ASCII without escapes, is not copied.
+    private mutating func skipString() throws(JSONError) {
+        let start = offset
+        try expect(UInt8(ascii: "\""))
+        let plain = try skipPlain()
+        guard bytes[offset] == UInt8(ascii: "\""), bytes[plain].allSatisfy({ $0 < 0x80 }) else {
+            offset = start
+            _ = try string()
+            return
+        }
+        offset += 1
+        atStart = false
+    }
+
     private func decode(_ range: Range<Int>) -> String? {
         let ascii: String? = bytes.withUnsafeBufferPointer { bytes in
             let text = UnsafeBufferPointer(rebasing: bytes[range])
@@ -290,43 +304,6 @@ extension JSONReader {
     }
 }
 
-extension JSONReader {
-    /// Reads a number (RFC 8259 §6).
-    package mutating func number() throws(JSONError) -> JSONNumber {
-        skipWhitespace()
-        let start = offset
-        if peek == UInt8(ascii: "-") { offset += 1 }
-        let leadingZero = peek == UInt8(ascii: "0")
-        let digits = skipDigits()
-        guard digits > 0 else { throw fault(from: start) }
-        guard !leadingZero || digits == 1 else { throw .invalidNumber(at: start) }
-        if peek == UInt8(ascii: ".") {
-            offset += 1
-            guard skipDigits() > 0 else { throw fault(from: start) }
-        }
-        if peek == UInt8(ascii: "e") || peek == UInt8(ascii: "E") {
-            offset += 1
-            if peek == UInt8(ascii: "+") || peek == UInt8(ascii: "-") { offset += 1 }
-            guard skipDigits() > 0 else { throw fault(from: start) }
-        }
-        atStart = false
-        return JSONNumber(text: String(decoding: bytes[start..<offset], as: UTF8.self))
-    }
-
-    private var peek: UInt8? { offset < bytes.count ? bytes[offset] : nil }
-
-    /// - Returns: the number of digits.
-    private mutating func skipDigits() -> Int {
-        let start = offset
-        while let byte = peek, byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9") { offset += 1 }
-        return offset - start
-    }
-
-    private func fault(from start: Int) -> JSONError {
-        offset < bytes.count ? .invalidNumber(at: start) : .unexpectedEnd
-    }
-}
-
 /// The kind of a JSON value.
 package enum JSONKind: String, Equatable, Sendable {
     case object, array, string, number, bool, null
@@ -341,17 +318,6 @@ package enum JSONKind: String, Equatable, Sendable {
         case .bool: "true or false"
         case .null: "null"
         }
-    }
-}
-
-/// The text of a number, which keeps its exact value.
-package struct JSONNumber: Equatable, Sendable {
-    package let text: String
-
-    /// The value, if the text has only digits and fits.
-    package var unsigned: UInt64? {
-        // `UInt64("-0")` is 0, but a sign is no digit.
-        text.utf8.first == UInt8(ascii: "-") ? nil : UInt64(text)
     }
 }
 

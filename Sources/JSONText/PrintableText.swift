@@ -9,7 +9,9 @@
 package enum PrintableText {
     /// Replaces unsafe characters by `\n`, `\r`, `\t` or `\u{…}`.
     package static func escaping(_ text: String) -> String {
-        guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
+        var copy: String = text
+        let isPlain: Bool = copy.withUTF8 { $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }
+        guard !isPlain, text.unicodeScalars.contains(where: isUnsafe) else { return text }
         var safe = ""
         for scalar in text.unicodeScalars {
             switch scalar {

@@ -58,6 +58,16 @@ extension StringProtocol {
     }
 }
 
+extension String {
+    /// Compares byte by byte; `==` would take names that only look alike for the same.
+    package func hasSameBytes(as other: String) -> Bool {
+        var (ours, theirs) = (self, other)
+        return ours.withUTF8 { ours in
+            theirs.withUTF8 { ours.count == $0.count && ours.elementsEqual($0) }
+        }
+    }
+}
+
 extension [UInt8] {
     /// The bytes without ASCII's white space at their ends, for the content of files.
     package var trimmed: ArraySlice<UInt8> { trimmed { $0 == 0x20 || 0x09...0x0D ~= $0 } }

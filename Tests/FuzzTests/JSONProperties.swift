@@ -9,6 +9,10 @@ enum JSONProperties {
     /// Throws what does not hold for this input.
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
         let bytes = [UInt8](input)
+        var (quick, full) = (JSONReader(bytes), JSONReader(bytes))
+        let number = quick.plainUnsigned()
+        try hold(number == (try? full.number())?.unsigned, "two readings of a number differ")
+        try hold(number == nil || quick.offset == full.offset, "or end at different bytes")
         var reader = JSONReader(bytes, maximumDepth: depth)
         let range: Range<Int>
         do {

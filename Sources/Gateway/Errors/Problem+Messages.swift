@@ -110,6 +110,14 @@ extension Problem {
             "No message with the id \"\(id)\" is known; the node remembers only the newest."
         return Problem(.notFound, "unknown-message", detail)
     }
+
+    /// A batch has no report, because the node may have forgotten some of its messages.
+    static func isBatch(_ id: String, withMessage example: String) -> Problem {
+        let detail =
+            "\(id) is the id of a batch; ask for one of its messages, with a dot and the number of "
+            + "its line, such as \(example)."
+        return Problem(.notFound, "unknown-message", detail)
+    }
 }
 
 extension Roster {

@@ -30,12 +30,17 @@ final class InboxStore: Sendable {
     /// Peers whose position is held in memory; the journal recognises repeated messages of others.
     static let positionLimit = 65_536
 
-    fileprivate struct Arrival: Sendable {
+    /// An object, because it passes through several queues, and a copy would retain each part.
+    fileprivate final class Arrival: Sendable {
         let message: InboxMessage
         let origin: Origin
-
         /// Whether it counts against `waitingMessages` and `waitingBytes`.
-        var isBounded: Bool { if case .lane = origin { false } else { true } }
+        let isBounded: Bool
+
+        init(message: InboxMessage, origin: Origin) {
+            (self.message, self.origin) = (message, origin)
+            if case .lane = origin { isBounded = false } else { isBounded = true }
+        }
     }
 
     fileprivate enum Origin: Sendable {

@@ -4,6 +4,7 @@ import GatewayAPI
 import JSONText
 import Journal
 import Messaging
+import TextForms
 
 /// Writes the messages of a page with the bytes of a `MessageBody` each, but without making one.
 ///
@@ -40,8 +41,7 @@ struct MessageWriter {
 
     private func isSameSender(_ sender: String?) -> Bool {
         guard let ours = origin.sender, let sender else { return origin.sender == sender }
-        // `==` would take members whose names look alike for one.
-        return ours.utf8.elementsEqual(sender.utf8)
+        return ours.hasSameBytes(as: sender)
     }
 
     private mutating func render(originOf message: JournalMessage) {

@@ -68,8 +68,8 @@ struct OutboxBatch: Equatable, Sendable {
     }
 
     static func put(_ number: UInt64, _ count: Int, to bytes: inout [UInt8]) {
-        for byte in (0..<count).reversed() {
-            bytes.append(UInt8(truncatingIfNeeded: number >> (8 * byte)))
+        withUnsafeBytes(of: number.bigEndian) {
+            bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0.suffix(count)))
         }
     }
 }

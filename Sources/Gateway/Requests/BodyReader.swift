@@ -66,6 +66,7 @@ struct BodyReader {
     }
 
     mutating func unsigned(_ field: String) throws(Problem) -> UInt64 {
+        if let value = reader.plainUnsigned() { return value }
         let wanted: StaticString = "a whole number from 0 to 18446744073709551615"
         try expect(.number, field, wanted)
         let number = try take { reader throws(JSONError) in try reader.number() }

@@ -168,7 +168,15 @@ extension SentCopy {
 
 extension MessageID {
     /// The id of one message of a durable batch: the batch's id, a dot, and the number of its line.
-    static func ofLine(_ line: Int, inBatch id: String) -> String { "\(id).\(line)" }
+    static func ofLine(_ line: Int, inBatch id: String) -> String {
+        var (id, digits) = (id, String(line))
+        // One allocation; interpolation would grow the text twice.
+        return String(unsafeUninitializedCapacity: id.utf8.count + 1 + digits.utf8.count) { text in
+            let dot: Int = id.withUTF8 { text.initialize(fromContentsOf: $0) }
+            text[dot] = UInt8(ascii: ".")
+            return digits.withUTF8 { text[(dot + 1)...].initialize(fromContentsOf: $0) }
+        }
+    }
 
     static func isOfLine(_ id: String) -> Bool { id.utf8.count > length }
 }

@@ -28,7 +28,10 @@ struct SendRoute: Sendable {
         guard let outbox else { throw .noSuchMessage(id) }
         return .task(.journal()) { () async throws(Problem) in
             let copies = try await outbox.journal.answer(to: .copies(of: id))
-            guard !copies.isEmpty else { throw .noSuchMessage(id) }
+            guard !copies.isEmpty else {
+                let line = try await outbox.journal.answer(to: .anyMessage(beginningWith: id + "."))
+                throw line.map { .isBatch(id, withMessage: $0) } ?? .noSuchMessage(id)
+            }
             return SentMessage(
                 id: id,
                 confirm: .delivered,

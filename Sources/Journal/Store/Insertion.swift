@@ -8,6 +8,8 @@ import CSQLite
 struct Insertion {
     /// Rows of the statement `many`.
     static let rows: Int = 32
+    /// Room for the small values of one statement; SQLite would allocate a copy of each.
+    static let bufferBytes: Int = 8 << 10
 
     let one: String
     let many: String
@@ -26,10 +28,15 @@ struct Insertion {
 struct StatementParameters {
     private let statement: OpaquePointer
     private var index: Int32 = 0
+    /// What is still free of the buffer for values.
+    private var free: UnsafeMutableRawBufferPointer
     /// The result of the first binding that has failed.
     private(set) var code: Int32 = SQLITE_OK
 
-    init(of statement: OpaquePointer) { self.statement = statement }
+    /// - `buffer`: must stay as it is until the statement has run.
+    init(of statement: OpaquePointer, buffer: UnsafeMutableRawBufferPointer) {
+        (self.statement, free) = (statement, buffer)
+    }
 
     mutating func add(integer: Int64) { bind { sqlite3_bind_int64($0, $1, integer) } }
     mutating func add(number: UInt64) { add(integer: Int64(bitPattern: number)) }
@@ -42,7 +49,12 @@ struct StatementParameters {
     }
 
     private mutating func add(blob: UnsafeRawBufferPointer) {
-        bind { csqlite_bind_blob($0, $1, blob.baseAddress, UInt64(blob.count)) }
+        guard !blob.isEmpty, blob.count <= free.count, let copy = free.baseAddress else {
+            return bind { csqlite_bind_blob($0, $1, blob.baseAddress, UInt64(blob.count)) }
+        }
+        free.copyMemory(from: blob)
+        free = UnsafeMutableRawBufferPointer(rebasing: free[blob.count...])
+        bind { csqlite_bind_lent_blob($0, $1, copy, Int32(blob.count)) }
     }
 
     private mutating func bind(_ value: (OpaquePointer, Int32) -> Int32) {

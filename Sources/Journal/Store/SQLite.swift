@@ -79,14 +79,20 @@ final class Connection {
         by insertion: Insertion,
         _ bind: (Element, inout StatementParameters) -> Void
     ) throws(StorageFailure) {
+        guard !elements.isEmpty else { return }
         var rest = elements[...]
+        let buffer = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: min(Insertion.bufferBytes, 256 * elements.count),
+            alignment: 1
+        )
+        defer { buffer.deallocate() }
         while !rest.isEmpty {
             let rows = rest.count >= Insertion.rows ? Insertion.rows : 1
             let statement = try prepared(rows > 1 ? insertion.many : insertion.one)
             defer { _ = sqlite3_clear_bindings(statement) }
             while rest.count >= rows {
                 defer { _ = sqlite3_reset(statement) }
-                var parameters = StatementParameters(of: statement)
+                var parameters = StatementParameters(of: statement, buffer: buffer)
                 for element in rest.prefix(rows) { bind(element, &parameters) }
                 rest = rest.dropFirst(rows)
                 try check(parameters.code)

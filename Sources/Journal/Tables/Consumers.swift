@@ -315,11 +315,13 @@ extension JournalTransaction {
             payloadBytes: lease.room,
             pings: lease.hasPings
         )
+        lease.lease.entries.reserveCapacity(lease.lease.entries.count + page.entries.count)
         for entry in page.entries { lease.add(entry.message, entry.sequence, attempt: 1) }
         let (id, ends) = (lease.consumer.id, lease.ends)
-        try connection.insert(page.entries, by: Self.intoLeases) { entry, parameters in
+        let sequences: [UInt64] = page.entries.map(\.sequence)
+        try connection.insert(sequences, by: Self.intoLeases) { sequence, parameters in
             parameters.add(integer: id)
-            parameters.add(number: entry.sequence)
+            parameters.add(number: sequence)
             parameters.add(integer: ends)
         }
         let pings = page.entries.count { $0.message.isPing }

@@ -17,6 +17,7 @@ extension JournalOperation {
             results.reserveCapacity(messages.count)
             var streams = StreamCursor()
             var (rows, pings): ([JournalPage.Entry], [JournalPage.Entry]) = ([], [])
+            rows.reserveCapacity(messages.count)
             for (message, position) in messages {
                 if let position, try !streams.advance(to: position, in: &journal) {
                     results.append(.repeated)

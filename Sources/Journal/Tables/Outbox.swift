@@ -162,6 +162,18 @@ extension JournalOperation {
             try journal.copies("message = ? ORDER BY number", [.name(message)])
         }
     }
+
+    /// Returns the identifier of a known message that begins with `prefix`, if there is one.
+    package static func anyMessage(beginningWith prefix: String) -> Self where Answer == String? {
+        .reading { journal throws(StorageFailure) in
+            let row = try journal.connection.row(
+                "SELECT message FROM outbox WHERE message >= ? ORDER BY message LIMIT 1",
+                [.name(prefix)]
+            )
+            guard let row, try row.bytes(0).starts(with: prefix.utf8) else { return nil }
+            return try row.name(0)
+        }
+    }
 }
 
 extension JournalTransaction {
@@ -224,12 +236,13 @@ extension JournalTransaction {
         state.outboxBytes -= bytes
         state.outboxFates += completed.count
         guard state.outboxFates > limits.outboxFates else { return completed }
+        // The index passes over older messages that still wait, however many there are.
         try connection.run(
             """
-            DELETE FROM outbox WHERE number IN
-            (SELECT number FROM outbox WHERE fate <> 0 ORDER BY number LIMIT ?)
+            DELETE FROM outbox INDEXED BY outbox_fate WHERE fate <> 0 AND number <=
+            (SELECT number FROM outbox WHERE fate <> 0 ORDER BY number LIMIT 1 OFFSET ?)
             """,
-            [.count(state.outboxFates - limits.outboxFates)]
+            [.count(state.outboxFates - limits.outboxFates - 1)]
         )
         state.outboxFates -= connection.changes
         return completed

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// How far each peer's streams of numbered messages have come, to recognise repeated messages.
 ///
 /// `JournalOperation.receive` advances a stream with each message that it stores.
@@ -166,7 +168,7 @@ package struct StreamPosition: Equatable, Sendable {
 
     /// Compares the names byte by byte, as the table does.
     fileprivate func isOfSameStream(as other: StreamPosition) -> Bool {
-        stream == other.stream && peer.utf8.elementsEqual(other.peer.utf8)
+        stream == other.stream && peer.hasSameBytes(as: other.peer)
     }
 }
 
