@@ -117,6 +117,10 @@ package struct LeaseBody: Decodable, Equatable, Sendable {
             case attempt
         }
 
+        init(_ message: MessageBody, attempt: Int) {
+            (self.message, self.attempt) = (message, attempt)
+        }
+
         package init(from decoder: any Decoder) throws {
             message = try MessageBody(from: decoder)
             attempt = try decoder.container(keyedBy: CodingKeys.self)

@@ -63,8 +63,13 @@ struct CommandContext {
         case (.json, _): write(json: json)
         case (.ndjson, nil): write(json: JSONElements.compact(json))
         case (.ndjson, let key?):
-            let elements = JSONElements.elements(of: key, in: json) ?? []
-            console.write(json: elements.flatMap { $0 + [UInt8(ascii: "\n")] })
+            var lines: [UInt8] = []
+            lines.reserveCapacity(json.count)
+            for element in JSONElements.elements(of: key, in: json) ?? [] {
+                lines += element
+                lines.append(0x0A)
+            }
+            console.write(json: lines)
         }
     }
 

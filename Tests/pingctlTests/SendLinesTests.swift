@@ -27,10 +27,11 @@ import Testing
         // The second run sends nothing again.
         let file = try Temporary.folder().appending(path: "lines")
         try Data(input).write(to: file)
-        for _ in 0..<2 {
+        for isReplay in [false, true] {
             let more = ["--file", file.path(), "--idempotency-key", "k", "--timeout", "60s"]
             let outcome = try nodes[1].ask(arguments + more)
-            #expect(outcome.status == 0 && outcome.errors == "")
+            #expect(outcome.status == 0 && outcome.errors.isEmpty != isReplay)
+            #expect(outcome.errors.contains("not sent again: 203 of 203 messages") == isReplay)
             #expect(
                 outcome.output == """
                     MESSAGES  SENT  DELIVERED  FAILED  PENDING
@@ -40,6 +41,50 @@ import Testing
             )
         }
         #expect(try Self.payloads(at: nodes[0]) == lines)
+    }
+
+    @Test func `durable lines have ids with receipts, and a replay says that it is one`() throws {
+        let node = try NodeProcess("one", ["--data-dir", Temporary.path()])
+        let send = ["send", "--to", "one", "--durable", "--wait", "delivered", "--timeout", "60s"]
+        let lines = try TestProgram("pingctl")
+            .run(send + ["--lines", "--url", node.url], input: "\na\n\nbb\n")
+        let row = lines.output.split(separator: "\n").last?.split(separator: " ").map(String.init)
+        let ids = try #require(row?.count == 3 ? row : nil, "\(lines)")
+        #expect(ids[0] == "2-4" && ids[2].hasSuffix(".2"))
+        #expect(try node.ask(["receipt", ids[2], "-o", "json"]).output.contains(#""bytes":2,"#))
+        let batch = try node.ask(["receipt", String(ids[1].dropLast(2))])
+        #expect(batch.status == 1 && batch.errors.contains("a batch"), "\(batch)")
+        #expect(batch.errors.contains(ids[1]))
+
+        let single = send + ["--text", "x", "--idempotency-key", "k"]
+        let (first, second) = (try node.ask(single), try node.ask(single))
+        #expect(first.errors == "" && second.errors.hasPrefix("pingctl: not sent again: "))
+        #expect(second.status == 0 && second.output == first.output)
+    }
+
+    /// `PINGD_RELEASED` may name the pingd of a release as the recipient.
+    @Test(arguments: [false, true])
+    func `a batch larger than one call arrives at another program in order`(isDurable: Bool) throws
+    {
+        let released = ProcessInfo.processInfo.environment["PINGD_RELEASED"]
+        let recipient = try NodeProcess(
+            "old",
+            ["--data-dir", Temporary.path()],
+            running: released.map { TestProgram(path: $0) }
+        )
+        let sender = try NodeProcess(
+            "new",
+            ["--data-dir", Temporary.path(), "--join", recipient.address]
+        )
+        for node in [sender, recipient] { try node.wait(forMembers: 2) }
+        let answer = try sender.ask(
+            "POST /send/batch?wait=delivered&timeout=60s&durable=\(isDurable)",
+            fields: [],
+            body: (0..<2_100).map { #"{"to":"old","text":"\#($0)"}"# }.joined(separator: "\n")
+        )
+        #expect(answer.status == 200 && answer.body.contains(#""delivered":2100,"#))
+        let read = try recipient.ask(["consume", "c", "--drain", "--columns", "message"]).output
+        #expect(read.split(separator: "\n").compactMap { Int($0) } == Array(0..<2_100))
     }
 
     @Test func `a line is sent at once when the input pauses`() throws {

@@ -23,6 +23,8 @@ struct GatewayClient {
         var status: Int
         var body: Body
         var bytes: [UInt8]
+        /// See `HTTPReply.isReplay`.
+        var isReplay: Bool = false
     }
 
     /// Sends a GET, or a POST when there is something to upload, or what `method` says.
@@ -102,11 +104,21 @@ struct GatewayClient {
         accepting accepted: Set<Int> = []
     ) throws(PingctlError) -> DecodedReply<Body> {
         if (200..<300).contains(reply.status) || accepted.contains(reply.status) {
-            if reply.isJSON, let body = try? JSONDecoder().decode(type, from: Data(reply.body)) {
-                return DecodedReply(status: reply.status, body: body, bytes: reply.body)
+            if reply.isJSON, let body = Self.decoded(type, from: reply.body) {
+                return DecodedReply(
+                    status: reply.status,
+                    body: body,
+                    bytes: reply.body,
+                    isReplay: reply.isReplay
+                )
             }
         }
         throw refusal(reply)
+    }
+
+    private static func decoded<Body: Decodable>(_ type: Body.Type, from json: [UInt8]) -> Body? {
+        if let page = type as? any MessagePage.Type { return page.init(json: json) as? Body }
+        return try? JSONDecoder().decode(type, from: Data(json))
     }
 
     /// The error that an unexpected answer stands for.
@@ -265,6 +277,8 @@ struct HTTPReply: Equatable {
     /// Without parameters, in lower case; empty when the server did not say.
     var contentType: String
     var body: [UInt8]
+    /// Whether this is the response to an earlier request with the same idempotency key.
+    var isReplay: Bool = false
 
     /// Whether the body calls itself JSON, problems (RFC 9457) included.
     var isJSON: Bool {

@@ -2,6 +2,7 @@
 
 import CCurl
 import Glibc
+import TextForms
 
 /// One request that libcurl carries out, and what has come of its answer.
 ///
@@ -71,8 +72,9 @@ final class Transfer {
     /// Sets the outcome; the pool calls this when libcurl is done.
     func finish(_ code: CURLcode) {
         if code == CURLE_OK {
-            let body = answer.take()
-            outcome = .success(HTTPReply(status: status, contentType: contentType, body: body))
+            var reply = HTTPReply(status: status, contentType: contentType, body: answer.take())
+            reply.isReplay = head.values(of: "idempotency-replayed") == ["true"]
+            outcome = .success(reply)
         } else {
             outcome = .failure(.transfer(error(code), server))
         }
@@ -255,17 +257,21 @@ final class HeadCollector: AnswerCollector {
         return true
     }
 
+    /// The values of a header, whose name is given in lower case.
+    func values(of name: String) -> [String] {
+        bytes.split(separator: 0x0A).compactMap { line in
+            guard let colon = line.firstIndex(of: UInt8(ascii: ":")),
+                String(decoding: line[..<colon], as: UTF8.self).lowercased() == name
+            else { return nil }
+            return String(decoding: line[(colon + 1)...], as: UTF8.self).trimmed
+        }
+    }
+
     /// The names of the nodes and proxies that have handed the answer on (RFC 9110 §7.6.3).
     var hops: [String] {
-        let fields: [Substring] = String(decoding: bytes, as: UTF8.self).split(separator: "\r\n")
-        var hops: [String] = []
-        for field in fields where field.lowercased().hasPrefix("via:") {
-            for hop in field.dropFirst("via:".count).split(separator: ",") {
-                let words = hop.split(whereSeparator: \.isWhitespace)
-                if words.count > 1 { hops.append(String(words[1])) }
-            }
+        values(of: "via").flatMap { $0.split(separator: ",") }.compactMap { hop in
+            hop.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init)
         }
-        return hops
     }
 }
 

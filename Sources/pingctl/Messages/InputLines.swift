@@ -39,6 +39,11 @@ final class InputLines {
     /// Whether a person types the lines.
     var isTerminal: Bool { isatty(descriptor) == 1 }
 
+    /// Whether the next line has to be waited for.
+    var pauses: Bool {
+        !hasEnded && !buffer[searched...].contains(0x0A) && !isReadable(waits: false)
+    }
+
     /// Returns the next line; `nil` at the end, or if the input pauses and `waits` is false.
     func next(waits: Bool) throws(PingctlError) -> Line? {
         while true {

@@ -8,11 +8,32 @@ import JSONText
 /// One batch is under way at a time. That keeps the order, and slows the input down to what the
 /// recipients take.
 struct LineSender {
+    /// The output: the fields of a `BatchResultBody`, added up over all batches.
+    private struct Total: APIBody {
+        var messages: Int = 0
+        var sent: Int = 0
+        var delivered: Int = 0
+        var failed: Int = 0
+        var pending: Int = 0
+        var results: [RecipientResultBody] = []
+        /// Messages that an earlier run has sent under the same idempotency key.
+        var replayed: Int?
+        /// The newest durable batches.
+        var batches: [Batch]?
+    }
+
+    private struct Batch: APIBody {
+        var id: String
+        var firstLine: Int
+        var lastLine: Int
+        var messages: Int
+    }
+
     /// Bytes that an idempotency key leaves for the number of a line.
     static let keySuffixBytes: Int = 20
     /// A batch ends with the line that brings it to this size.
     private static let batchBytes: Int = 256 << 10
-    /// Results that the output lists; the counts include all.
+    /// Results, and batches, that the output lists; the counts include all.
     private static let resultLimit: Int = 1_000
 
     private let node: GatewayClient
@@ -24,7 +45,7 @@ struct LineSender {
     /// Lines of a batch; it is halved when the node finds a batch too large.
     private var batchLines: Int = 2_000
     private var progress: ProgressBar
-    private var total: BatchResultBody = BatchResultBody(messages: 0)
+    private var total: Total = Total()
     /// The last line of the batches that the node has answered.
     private var lastAnswered: Int?
 
@@ -41,7 +62,8 @@ struct LineSender {
             while try fill(&lines, from: input) {
                 guard try send(lines.prefix(batchLines)) else { continue }
                 lines.removeFirst(min(batchLines, lines.count))
-                if !input.isTerminal { progress.show(count: total.messages, "messages") }
+                guard !input.isTerminal else { continue }
+                progress.show(count: total.messages, "messages", stays: input.pauses)
             }
         } catch {
             progress.clear()
@@ -78,7 +100,9 @@ struct LineSender {
     /// Sends one batch; false if it was too large, so that nothing was sent.
     private mutating func send(_ lines: ArraySlice<InputLines.Line>) throws(PingctlError) -> Bool {
         do throws(PingctlError) {
-            add(try post(lines), of: lines)
+            let answer = try post(lines)
+            if answer.isReplay { total.replayed = (total.replayed ?? 0) + lines.count }
+            add(answer.body, of: lines)
             return true
         } catch {
             guard case .problem(var problem) = error else { throw error }
@@ -96,7 +120,8 @@ struct LineSender {
     }
 
     /// Asks again while the node is overloaded, until the timeout.
-    private func post(_ lines: ArraySlice<InputLines.Line>) throws(PingctlError) -> BatchResultBody
+    private func post(_ lines: ArraySlice<InputLines.Line>) throws(PingctlError)
+        -> GatewayClient.DecodedReply<BatchResultBody>
     {
         let query = QueryText([
             "timeout": order.timeout.text, "wait": order.wait,
@@ -114,7 +139,7 @@ struct LineSender {
                     fields: field.map { [$0] } ?? [],
                     for: BatchResultBody.self,
                     waiting: GatewayClient.grace
-                ).body
+                )
             } catch {
                 guard case .problem(let problem) = error else { throw error }
                 // An older node takes the path for that of a receipt.
@@ -151,6 +176,12 @@ struct LineSender {
         total.failed &+= batch.failed
         total.pending &+= batch.pending
         lastAnswered = lines.last?.number
+        if let id = batch.id, let first = lines.first?.number, let last = lastAnswered {
+            var batches: [Batch] = total.batches.take() ?? []
+            if batches.count == Self.resultLimit { batches.removeFirst() }
+            batches.append(Batch(id: id, firstLine: first, lastLine: last, messages: lines.count))
+            total.batches = batches
+        }
         var results = batch.results
         for index in results.indices {
             results[index].line = Self.number(of: results[index].line ?? 1, in: lines)
@@ -171,7 +202,24 @@ struct LineSender {
             session.console.table(
                 ["MESSAGES", "SENT", "DELIVERED", "FAILED", "PENDING"],
                 [counts.map { "\($0)" }]
-            )
+            ) + batchTable
         }
+        guard let replayed = total.replayed else { return }
+        session.console.complain(
+            "not sent again: \(replayed) of \(total.messages) messages have the result of the "
+                + "first request with this --idempotency-key"
+        )
+    }
+
+    /// The ids of the messages in durable batches; empty if the columns were chosen.
+    private var batchTable: String {
+        let layout: TableLayout = session.console.layout
+        guard let batches = total.batches, layout.columns.isEmpty, !layout.showsNames else {
+            return ""
+        }
+        let rows: [[Table.Cell]] = batches.map {
+            ["\($0.firstLine)-\($0.lastLine)", "\($0.id).1", "\($0.id).\($0.messages)"]
+        }
+        return "\n" + session.console.table(["LINES", "FIRST-ID", "LAST-ID"], rows)
     }
 }

@@ -254,15 +254,17 @@ struct MessageTable {
         _ messages: [(node: GatewayURL, message: MessageBody)],
         for console: Console
     ) -> String {
-        rendered(
-            rows: messages.map { ["\($0.node)"] + Self.row($0.message) },
+        var time: Table.Cell = .blank
+        return rendered(
+            rows: messages.map { ["\($0.node)"] + Self.row($0.message, &time) },
             for: console
         )
     }
 
     /// The first rows under a header, later ones under them.
     mutating func rendered(_ messages: [MessageBody], for console: Console) -> String {
-        rendered(rows: messages.map { Self.row($0) }, for: console)
+        var time: Table.Cell = .blank
+        return rendered(rows: messages.map { Self.row($0, &time) }, for: console)
     }
 
     private mutating func rendered(rows: [[Table.Cell]], for console: Console) -> String {
@@ -272,11 +274,13 @@ struct MessageTable {
         return table.rendered(rows)
     }
 
-    private static func row(_ message: MessageBody) -> [Table.Cell] {
-        [
-            "\(message.seq)", Table.Cell(time: message.receivedAt), "\(message.from ?? "")",
-            "\(message.via)",
-            "\(message.bytes)", "\(summary(of: message))",
+    /// - `time`: the cell of the row before; messages that came together have the same.
+    private static func row(_ message: MessageBody, _ time: inout Table.Cell) -> [Table.Cell] {
+        if time.text != message.receivedAt { time = Table.Cell(time: message.receivedAt) }
+        return [
+            Table.Cell(String(message.seq)), time, Table.Cell(message.from ?? ""),
+            Table.Cell(message.via), Table.Cell(String(message.bytes)),
+            Table.Cell(summary(of: message)),
         ]
     }
 

@@ -28,7 +28,8 @@ struct SendCommand: NodeCommand {
             With --lines, each line of standard input or of --file is a message; empty lines are \
             skipped. pingctl sends them in order and in batches, at once if the input pauses. \
             --timeout holds for each batch. Lines that fail are reported on standard error, and \
-            pingctl stops if a whole batch does.
+            pingctl stops if a whole batch does. With --durable it also lists the ids of each \
+            batch, for pingctl receipt.
 
             EXAMPLES
               pingctl send --key ping --value 0
@@ -183,6 +184,12 @@ struct SendCommand: NodeCommand {
             let results = answer.body.results
             session.show(answer.bytes, listing: "results") {
                 results.isEmpty ? "" : DeliveryTable.rendered(results, for: session.console)
+            }
+            if answer.isReplay {
+                session.console.complain(
+                    "not sent again: this is the result of the first request with this "
+                        + "--idempotency-key"
+                )
             }
             if results.isEmpty { session.console.complain(Self.isAlone) }
             let isKept = durable && wait == nil && answer.body.failed == 0

@@ -136,7 +136,10 @@ struct ProgressBar {
     }
 
     /// Shows a count whose end is not known, and its rate.
-    mutating func show(count: Int, _ unit: String) {
+    ///
+    /// - `stays`: whether the next count may take long, so that this one must not be skipped.
+    mutating func show(count: Int, _ unit: String, stays: Bool) {
+        if stays, drawnAt != nil { drawnAt = begin }
         draw { [label] elapsed, columns in
             let rate = Int(Double(count) / (elapsed / .seconds(1)))
             let line = "\(label) \(count) \(unit), \(rate)/s"

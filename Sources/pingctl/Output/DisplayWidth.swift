@@ -10,7 +10,8 @@ enum DisplayWidth {
     ]
 
     static func columns(of text: String) -> Int {
-        text.utf8.allSatisfy { $0 < 0x80 }
+        var text: String = text
+        return text.withUTF8 { $0.allSatisfy { $0 < 0x80 } }
             ? text.utf8.count
             : text.reduce(0) { $0 + columns(of: $1) }
     }

@@ -20,16 +20,18 @@ package final class NodeProcess: Sendable {
         (arguments.contains("--http-tls-cert") ? "https://" : "http://") + httpAddress
     }
 
+    /// - `other`: runs in the place of this package's pingd.
     package init(
         _ name: String,
         _ arguments: [String] = [],
         at place: Place = .loopback,
         port: UInt16 = TestPort.next(),
-        httpPort: UInt16 = TestPort.next()
+        httpPort: UInt16 = TestPort.next(),
+        running other: TestProgram? = nil
     ) throws {
         (self.name, self.arguments, self.place) = (name, arguments, place)
         self.port = port
-        program = try TestProgram("pingd").at(place).start(
+        program = try (other ?? TestProgram("pingd")).at(place).start(
             ["--name", name, "--bind", place.endpoint(port), "--http", "127.0.0.1:\(httpPort)"]
                 + arguments,
             name: name
