@@ -67,7 +67,7 @@ extension RealPrograms {
                     )
                     let words =
                         pingdJoins
-                        ? ["encrypt", "key or label differs"]
+                        ? ["encrypt", "the key or the label differs"]
                         : ["a peer's encryption differs from ours"]
                     try swift.program.errors.firstLine("words", within: .seconds(20)) { line in
                         words.contains { line.contains($0) } ? () : nil

@@ -52,6 +52,23 @@ extension RealPrograms {
             }
         }
 
+        @Test func `a Go node is asked about a crash, and believes the verdict`() throws {
+            let go = try GoPeer.start("go1")
+            let times = ["--probe-interval", "2s", "--probe-timeout", "2s"]
+            let watcher = try NodeProcess.local("swift1", ["--join", go.address] + times)
+            let victim = try NodeProcess.local("swift2", ["--join", go.address])
+            try eventually("a lane between the two", within: .untilSynced) {
+                try watcher.curl("/metrics").text.contains("\npingd_lanes_open 1\n")
+            }
+            let mark = go.mark
+            victim.program.send(signal: SIGKILL)
+            try go.event("leave", of: "swift2", from: mark, within: Suspicion(members: 3).most)
+            #expect(try GoTable.ask(go)["swift2"]?.state == .dead)
+            let history = try watcher.curl("/history?member=swift2").text
+            #expect(history.contains("go1 was asked to ping it, and got no answer either."))
+            #expect(history.contains("This node declared it dead at once"))
+        }
+
         @Test func `a suspected pingd refutes when it goes on`() throws {
             try MessageTests.pair { swift, go in
                 let mark = go.mark

@@ -15,6 +15,8 @@ import Testing
     ) async throws -> Node {
         try await Cluster.node(name) {
             ($0.lanes, $0.profile.suspicionMult) = (true, 1_000)
+            // A check gives up after this time, which a busy machine may need for one step.
+            ($0.profile.probeInterval, $0.profile.probeTimeout) = (.seconds(2), .seconds(2))
             change(&$0)
         }
     }

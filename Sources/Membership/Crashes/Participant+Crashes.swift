@@ -141,9 +141,9 @@ extension Participant {
         for member in chosen.prefix(CrashCheck.witnessesAtOnce) {
             check.witnesses.append(ask(member, about: check.target))
         }
-        // A witness waits for `probeTimeout` itself.
-        let time = chosen.isEmpty ? settings.probeTimeout : settings.probeTimeout * 3 / 2
-        check.stage = .asking(until: now + time)
+        // A witness waits for `probeTimeout` itself; the last ones may take longer to answer.
+        let timeouts: Double = chosen.isEmpty ? 1 : check.hasAskedAll ? 4 : 1.5
+        check.stage = .asking(until: now + settings.probeTimeout * timeouts)
         crashChecks.insert(check)
     }
 
