@@ -58,13 +58,13 @@ extension RealPrograms {
             let watcher = try NodeProcess.local("swift1", ["--join", go.address] + times)
             let victim = try NodeProcess.local("swift2", ["--join", go.address])
             try eventually("a lane between the two", within: .untilSynced) {
-                try watcher.curl("/metrics").text.contains("\npingd_lanes_open 1\n")
+                try watcher.curl("/metrics").body.contains("\npingd_lanes_open 1\n")
             }
             let mark = go.mark
             victim.program.send(signal: SIGKILL)
             try go.event("leave", of: "swift2", from: mark, within: Suspicion(members: 3).most)
             #expect(try GoTable.ask(go)["swift2"]?.state == .dead)
-            let history = try watcher.curl("/history?member=swift2").text
+            let history = try watcher.curl("/history?member=swift2").body
             #expect(history.contains("go1 was asked to ping it, and got no answer either."))
             #expect(history.contains("This node declared it dead at once"))
         }

@@ -54,7 +54,8 @@ extension Participant {
         else { return }
         statistics.crashChecks += 1
         let ping = makePing(of: name)
-        send(ping.encoded(), to: target)
+        // Broadcasts that went along would most likely be lost.
+        sendPlain(ping.encoded(), to: target)
         let stage = CrashCheck.Stage.dialling(dial(target, ping.sequenceNumber))
         crashChecks.insert(
             CrashCheck(target: target, number: ping.sequenceNumber, startedAt: now, stage: stage)
