@@ -54,6 +54,7 @@ let core: [Target] = [
     module("HTTP1", "Determinism", "TextForms"),
     module("GatewayAPI", "JSONText", "TextForms"),
     module("MulticastDNS", "TextForms"),
+    module("ServiceRouting", "Determinism", "TextForms"),
     module("Counting"),
     module("PrometheusText", coreMetrics),
 ]
@@ -100,7 +101,7 @@ let edges: [Target] = [
             "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
             "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging,
-            "LinkDiagnosis", "Inspection", deque,
+            "LinkDiagnosis", "Inspection", "ServiceRouting", deque,
         ],
         plugins: ["EmbedFiles"]
     ),
@@ -116,7 +117,7 @@ let programs: [Target] = [
             "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
             "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
             "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
-            "Wire", "MemberAddresses",
+            "Wire", "MemberAddresses", "ServiceRouting",
         ]
     ),
     .executableTarget(
@@ -124,6 +125,7 @@ let programs: [Target] = [
         dependencies: [
             "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
             "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
+            "ServiceRouting",
             argumentParser,
         ]
     ),
@@ -159,6 +161,7 @@ let testing: [Target] = [
     tests("Simulation", "Simulation"),
     tests("HTTP1", "HTTP1", "HTTPVectors", data: ["Vectors"]),
     tests("MulticastDNS", "MulticastDNS"),
+    tests("ServiceRouting", "ServiceRouting"),
     tests("Counting", "Counting"),
     tests("PrometheusText", "PrometheusText"),
     tests("Reactor", "Reactor"),
@@ -182,6 +185,7 @@ let testing: [Target] = [
         "MulticastDNS",
         "Inspection",
         "LinkDiagnosis",
+        "ServiceRouting",
         data: ["Cases"]
     ),
     tests("Released", "TestNodes", "pingd", "pingctl"),

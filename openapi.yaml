@@ -160,6 +160,13 @@ paths:
           style: form
           explode: true
           example: [zone=1a]
+        - name: service
+          in: query
+          description: >-
+            Only members with a healthy instance of this service. An unknown service gets 404,
+            except with `after`.
+          schema: { $ref: '#/components/schemas/ServiceName' }
+          example: api
         - name: after
           in: query
           description: Respond when the version is above this number.
@@ -209,6 +216,7 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownService' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
@@ -302,6 +310,14 @@ paths:
             `/metrics`; members without a known API address are left out.
           schema: { type: integer, minimum: 1, maximum: 65535 }
           example: 9100
+        - name: service
+          in: query
+          description: >-
+            Only the instances of this service, of any health, with the labels
+            `__meta_pingd_service` and `__meta_pingd_health`. Without `port`, the targets are their
+            addresses; instances that only their member reaches are left out.
+          schema: { $ref: '#/components/schemas/ServiceName' }
+          example: api
         - name: state
           in: query
           description: Only members in one of these states. Repeatable.
@@ -344,6 +360,7 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownService' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
@@ -1253,6 +1270,7 @@ paths:
           16 KiB is left out; read it from the inbox at `seq`
         - `user-event`: a `UserEvent`, which a program has sent to all members
           (`POST /events/{name}`)
+        - `service-update`: a `ServiceEvent`, when an instance appears, changes or is removed
         - `gap`: a `Gap`, the events that this client cannot get any more, whatever the filter. The
           stream continues at its `id`
 
@@ -2304,6 +2322,275 @@ paths:
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
 
+  /services:
+    get:
+      operationId: listServices
+      summary: The services of the cluster
+      description: >-
+        Each service that a member announces (`--service`), with its instances as this node sees
+        them. See `docs/services.md`.
+      tags: [cluster]
+      responses:
+        '200':
+          description: The services, sorted by name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [services]
+                properties:
+                  services: { type: array, items: { $ref: '#/components/schemas/Service' } }
+              example:
+                services:
+                  - name: api
+                    healthy: 1
+                    instances:
+                      - member: web2
+                        health: healthy
+                        since: '2026-12-26T20:41:07.000Z'
+                        scheme: http
+                        address: '10.0.0.7:3000'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /services/{name}:
+    get:
+      operationId: getService
+      summary: One service
+      description: The status is 200 also if no instance is healthy.
+      tags: [cluster]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+      responses:
+        '200':
+          description: The service.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Service' }
+              example:
+                name: api
+                healthy: 1
+                instances:
+                  - member: web2
+                    health: healthy
+                    since: '2026-12-26T20:41:07.000Z'
+                    scheme: http
+                    address: '10.0.0.7:3000'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /services/{name}/proxy/{path}:
+    parameters:
+      - $ref: '#/components/parameters/ServiceName'
+      - name: path
+        in: path
+        required: true
+        description: One segment of the path, or any number, as in `/proxy/{member}/{path}`.
+        schema: { type: string }
+        example: index.html
+      - name: Pingd-Key
+        in: header
+        description: Requests with the same key go to the same instance, as long as it is healthy.
+        schema: { type: string }
+        example: user-42
+    get:
+      operationId: getServiceProxy
+      summary: Relay a request to a healthy instance of a service
+      description: |
+        Like `/proxy/{member}/{path}`. The response names the member in the header `Pingd-Member`.
+
+        A request that did not reach the application goes to another instance. One that may have
+        reached it does so only if its method is safe to repeat, and no response has begun. See
+        `docs/services.md`.
+      tags: [messages]
+      responses:
+        '200': { $ref: '#/components/responses/Relayed' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ProxyNotAllowed' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/ServiceNotHTTP' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ProxyOverloaded' }
+        '431': { $ref: '#/components/responses/Problem' }
+        '502': { $ref: '#/components/responses/ProxyUnreachable' }
+        '503': { $ref: '#/components/responses/NoHealthyInstance' }
+        '504': { $ref: '#/components/responses/ProxyTimeout' }
+        '508': { $ref: '#/components/responses/ProxyLoop' }
+        default: { $ref: '#/components/responses/Relayed' }
+    post:
+      operationId: postServiceProxy
+      summary: Relay a POST to a healthy instance of a service
+      description: See GET. All other methods are relayed too.
+      tags: [messages]
+      requestBody:
+        description: Any body.
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        '200': { $ref: '#/components/responses/Relayed' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ProxyNotAllowed' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/ServiceNotHTTP' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ProxyOverloaded' }
+        '431': { $ref: '#/components/responses/Problem' }
+        '502': { $ref: '#/components/responses/ProxyUnreachable' }
+        '503': { $ref: '#/components/responses/NoHealthyInstance' }
+        '504': { $ref: '#/components/responses/ProxyTimeout' }
+        '508': { $ref: '#/components/responses/ProxyLoop' }
+        default: { $ref: '#/components/responses/Relayed' }
+    put:
+      operationId: putServiceProxy
+      summary: Relay a PUT to a healthy instance of a service
+      description: See GET. All other methods are relayed too.
+      tags: [messages]
+      requestBody:
+        description: Any body.
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        '200': { $ref: '#/components/responses/Relayed' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ProxyNotAllowed' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/ServiceNotHTTP' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ProxyOverloaded' }
+        '431': { $ref: '#/components/responses/Problem' }
+        '502': { $ref: '#/components/responses/ProxyUnreachable' }
+        '503': { $ref: '#/components/responses/NoHealthyInstance' }
+        '504': { $ref: '#/components/responses/ProxyTimeout' }
+        '508': { $ref: '#/components/responses/ProxyLoop' }
+        default: { $ref: '#/components/responses/Relayed' }
+    patch:
+      operationId: patchServiceProxy
+      summary: Relay a PATCH to a healthy instance of a service
+      description: See GET. All other methods are relayed too.
+      tags: [messages]
+      requestBody:
+        description: Any body.
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        '200': { $ref: '#/components/responses/Relayed' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ProxyNotAllowed' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/ServiceNotHTTP' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ProxyOverloaded' }
+        '431': { $ref: '#/components/responses/Problem' }
+        '502': { $ref: '#/components/responses/ProxyUnreachable' }
+        '503': { $ref: '#/components/responses/NoHealthyInstance' }
+        '504': { $ref: '#/components/responses/ProxyTimeout' }
+        '508': { $ref: '#/components/responses/ProxyLoop' }
+        default: { $ref: '#/components/responses/Relayed' }
+    delete:
+      operationId: deleteServiceProxy
+      summary: Relay a DELETE to a healthy instance of a service
+      description: See GET. All other methods are relayed too.
+      tags: [messages]
+      responses:
+        '200': { $ref: '#/components/responses/Relayed' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ProxyNotAllowed' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/ServiceNotHTTP' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ProxyOverloaded' }
+        '431': { $ref: '#/components/responses/Problem' }
+        '502': { $ref: '#/components/responses/ProxyUnreachable' }
+        '503': { $ref: '#/components/responses/NoHealthyInstance' }
+        '504': { $ref: '#/components/responses/ProxyTimeout' }
+        '508': { $ref: '#/components/responses/ProxyLoop' }
+        default: { $ref: '#/components/responses/Relayed' }
+
+  /services/{name}/drain:
+    post:
+      operationId: drainService
+      summary: Take this node's instance out
+      description: >-
+        The instance gets no new requests until `resume`, or until the node restarts. The response
+        comes when its open requests have ended, or after `timeout`; then `open` is above 0.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+        - name: timeout
+          in: query
+          description: How long to wait for open requests. The default is `30s`.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+          example: 30s
+      responses:
+        '200':
+          description: The instance.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/OwnInstance' }
+              example:
+                service: api
+                open: 0
+                instance:
+                  member: web2
+                  health: draining
+                  since: '2026-12-26T20:41:07.000Z'
+                  reason: The instance was taken out.
+                  scheme: http
+                  address: '10.0.0.7:3000'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /services/{name}/resume:
+    post:
+      operationId: resumeService
+      summary: Put this node's instance back
+      description: The instance has the health of its checks again.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+      responses:
+        '200':
+          description: The instance.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/OwnInstance' }
+              example:
+                service: api
+                open: 0
+                instance:
+                  member: web2
+                  health: healthy
+                  since: '2026-12-26T20:41:07.000Z'
+                  scheme: http
+                  address: '10.0.0.7:3000'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownService' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /self:
     get:
       operationId: getSelf
@@ -2460,7 +2747,8 @@ paths:
           schema:
             type: string
             enum:
-              [self, status, members, history, probes, samples, metrics, owner, coordinates, rtt]
+              [self, status, members, history, probes, samples, metrics, owner, coordinates, rtt,
+               services]
           example: self
       responses:
         '200':
@@ -2503,6 +2791,38 @@ paths:
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Member' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/NodeNotFound' }
+        '409': { $ref: '#/components/responses/NodeNotAlive' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '429': { $ref: '#/components/responses/ReadsOverloaded' }
+        '502': { $ref: '#/components/responses/NodeNotReadable' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        '504': { $ref: '#/components/responses/NodeTooSlow' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /nodes/{name}/services/{service}:
+    get:
+      operationId: readServiceOfNode
+      summary: One service, as another member sees it
+      description: Like `/nodes/{name}/{path}`, for `/services/{service}` of that node.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/NodeName'
+        - name: service
+          in: path
+          required: true
+          description: The name of the service.
+          schema: { $ref: '#/components/schemas/ServiceName' }
+          example: api
+      responses:
+        '200':
+          description: The service.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Service' }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -2908,6 +3228,13 @@ components:
         `/readyz`.
 
   parameters:
+    ServiceName:
+      name: name
+      in: path
+      required: true
+      description: The name of the service.
+      schema: { $ref: '#/components/schemas/ServiceName' }
+      example: api
     NodeName:
       name: name
       in: path
@@ -3236,6 +3563,50 @@ components:
             detail: '"node2" reports: It has no application; start its pingd with --upstream.'
             code: no-upstream
             retryable: false
+    UnknownService:
+      description: >-
+        `unknown-service`: no member has the service; for a drain or a resume, this node does not.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example:
+            type: about:blank
+            title: Not Found
+            status: 404
+            detail: >-
+              No member has the service "apo"; the nearest name is "api".
+            code: unknown-service
+            retryable: false
+    ServiceNotHTTP:
+      description: >-
+        `service-not-http`: the service has `tcp://` addresses.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example:
+            type: about:blank
+            title: Conflict
+            status: 409
+            detail: >-
+              The service "db" does not speak HTTP; connect to an address that GET /services/db lists.
+            code: service-not-http
+            retryable: false
+    NoHealthyInstance:
+      description: >-
+        `no-healthy-instance`, with `Retry-After` and the reasons of up to 20 instances. Or
+        `members-not-known`, or `shutting-down`.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example:
+            type: about:blank
+            title: Service Unavailable
+            status: 503
+            detail: >-
+              The service "api" has no healthy instance; nothing was done. web2: The member is dead.
+            code: no-healthy-instance
+            retryable: true
+            members: [web2]
     ProxyNotAlive:
       description: '`member-not-alive`: the member is dead or has left.'
       content:
@@ -4068,6 +4439,54 @@ components:
         at: { type: string, format: date-time, description: When this node learned of it. }
         id: { $ref: '#/components/schemas/MessageID' }
         result: { $ref: '#/components/schemas/RecipientResult' }
+    ServiceName:
+      type: string
+      description: A DNS label. Capitals count as small letters.
+      pattern: '^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$'
+    Service:
+      type: object
+      required: [name, healthy, instances]
+      properties:
+        name: { type: string }
+        healthy: { type: integer, description: The number of healthy instances. }
+        instances:
+          type: array
+          description: Sorted by the names of their members.
+          items: { $ref: '#/components/schemas/Instance' }
+    Instance:
+      type: object
+      description: One service at one member.
+      required: [member, health, since, scheme]
+      properties:
+        member: { type: string }
+        health:
+          type: string
+          description: >-
+            `healthy`, `starting`, `failing`, `draining` or `unknown`; or `suspect`, `dead` or
+            `left` if the member is. In an event also `removed`. A client must accept others.
+        since: { type: string, format: date-time, description: When that health began. }
+        reason: { type: string, description: Why the instance gets no requests. }
+        scheme: { type: string, description: '`http`, `https` or `tcp`.' }
+        address:
+          type: string
+          description: >-
+            `host:port` at which other machines reach the application without the proxy; missing if
+            only its member does.
+    OwnInstance:
+      type: object
+      required: [service, instance, open]
+      properties:
+        service: { type: string }
+        instance: { $ref: '#/components/schemas/Instance' }
+        open: { type: integer, description: Requests that the node still relays to the instance. }
+    ServiceEvent:
+      type: object
+      description: The data of an event of type `service-update`.
+      required: [at, service, instance]
+      properties:
+        at: { type: string, format: date-time }
+        service: { type: string }
+        instance: { $ref: '#/components/schemas/Instance' }
     EventType:
       type: string
       enum:
@@ -4082,6 +4501,7 @@ components:
         - pong
         - user-event
         - receipt
+        - service-update
         - gap
     Message:
       type: object
@@ -4683,6 +5103,7 @@ components:
             - metadata-too-large
             - method-not-allowed
             - misdirected-request
+            - no-healthy-instance
             - no-journal
             - no-lane
             - no-live-member
@@ -4702,6 +5123,7 @@ components:
             - proxy-not-allowed
             - request-timeout
             - server-busy
+            - service-not-http
             - shutting-down
             - timeout
             - tls-required
@@ -4713,6 +5135,7 @@ components:
             - unknown-member
             - unknown-message
             - unknown-method
+            - unknown-service
             - unreachable
             - unsupported-content-coding
             - unsupported-media-type

@@ -190,6 +190,7 @@ package final class Gateway: Sendable {
         proxyServer?.beginShutdown(grace: grace)
         for server in servers { await server.shutdown(grace: grace) }
         services.node?.proxy?.stop()
+        services.node?.localServices.stop()
         await services.history.save()
     }
 }

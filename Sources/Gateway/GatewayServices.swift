@@ -27,6 +27,7 @@ package final class GatewayServices: NodeDelegate {
     private let observing: ObserverRoutes?
     private let server = ServerReference()
     private let memory: MemberMemory?
+    private let serviceEvents: ServiceEvents
     private let methods: [String: CallMethod]
 
     /// Makes the routes; call this before `source` has any event.
@@ -41,6 +42,7 @@ package final class GatewayServices: NodeDelegate {
         roster = Roster(source, history: history, search: settings.search, timeouts: parts.timeouts)
         admission = AccessControl(AccessPolicy(settings, isUnix: settings.isUnix))
         memory = parts.hooks.journal.map { MemberMemory($0) }
+        serviceEvents = ServiceEvents(feed: feed)
         let access = (source as? any ClusterNode).map { [roster] in NodeAccess($0, roster: roster) }
         node = access.map { [admission, server] in
             NodeServices(settings, $0, parts, admission, server, logger: logger)
@@ -58,6 +60,7 @@ package final class GatewayServices: NodeDelegate {
         MembersRoute(roster: roster, history: history, server: server).add(to: &routes)
         DiscoveryRoute(roster: roster, server: server).add(to: &routes)
         OwnerRoute(roster: roster, server: server).add(to: &routes)
+        ServicesRoute(roster: roster).add(to: &routes)
         HistoryRoute(roster: roster, history: history).add(to: &routes)
         EventsRoute(feed: feed).add(to: &routes)
         HealthRoute(roster: roster, access: access, feed: feed).add(to: &routes)
@@ -115,6 +118,7 @@ package final class GatewayServices: NodeDelegate {
         history.hear(event)
         if case .serf(let output) = event { node?.answer(output) }
         parts.feed.hear(event)
+        if case .changed(let change, _) = event { serviceEvents.hear(change) }
     }
 
     package func receive(together arrivals: LaneArrivals) { parts.feed.take(arrivals) }

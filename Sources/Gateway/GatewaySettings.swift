@@ -41,6 +41,8 @@ package struct GatewaySettings: Sendable {
     package var insecure = false
     /// Names that requests may have in `Host`, besides the machine's own.
     package var hosts: [String] = []
+    /// Domains in lower case, besides `localhost`, whose hosts name services at `proxyPlace`.
+    package var serviceDomains: [String] = []
     /// Pages that may use the API from a browser, besides the node's own.
     package var origins: [WebOrigin] = []
     /// HTTP threads, 1 to 64.

@@ -74,7 +74,7 @@ package enum UpstreamAddress: Hashable, Sendable {
     package var isSecure: Bool { if case .tls = self { true } else { false } }
 
     /// The host and the port; `nil` for a unix socket.
-    var server: (host: String, port: UInt16)? {
+    package var server: (host: String, port: UInt16)? {
         switch self {
         case .tcp(let host, let port), .tls(let host, let port): (host, port)
         case .unix: nil

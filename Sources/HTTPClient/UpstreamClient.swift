@@ -59,9 +59,40 @@ package final class UpstreamClient: Sendable {
         _ request: ClientRequest,
         listener: @escaping Listener
     ) -> UpstreamRequest {
+        start(request, for: .relay, listener: listener)
+    }
+
+    /// Checks the upstream over a new connection, which is closed afterwards.
+    ///
+    /// - Parameters:
+    ///   - path: the target of a GET request; without it the check only connects.
+    ///   - completion: gets the result, and a failure again if the response then breaks off.
+    /// - Returns: the request, to cancel it.
+    package func check(
+        path: String?,
+        _ completion: @escaping @Sendable (UpstreamCheck) -> Void
+    ) -> UpstreamRequest {
+        let request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+        return start(request, for: path == nil ? .connectionCheck : .check) { events in
+            for event in events {
+                switch event {
+                case .head(let status, _, _): completion(.responded(status))
+                case .end where path == nil: completion(.connected)
+                case .failed(let error): completion(.failed(error))
+                default: break
+                }
+            }
+        }
+    }
+
+    private func start(
+        _ request: ClientRequest,
+        for purpose: RequestPurpose,
+        listener: @escaping Listener
+    ) -> UpstreamRequest {
         let id = lastRequest.add(1, ordering: .relaxed).newValue
         let accepted = remote.post { loop in
-            (loop.resident as? UpstreamLoop)?.start(id, request, listener)
+            (loop.resident as? UpstreamLoop)?.start(id, request, for: purpose, listener)
         }
         if !accepted { listener([.failed(.stopped)]) }
         return UpstreamRequest(id: id, remote: remote)
@@ -77,6 +108,22 @@ package final class UpstreamClient: Sendable {
             (loop.resident as? UpstreamLoop)?.stop()
         }
     }
+}
+
+/// Why a request is made.
+enum RequestPurpose: Sendable {
+    case relay
+    /// A check has a connection of its own: an old one says nothing about the listener.
+    case check
+    /// The request is complete once its connection is made, and is never sent.
+    case connectionCheck
+}
+
+/// The result of checking an upstream.
+package enum UpstreamCheck: Equatable, Sendable {
+    case connected
+    case responded(HTTPStatus)
+    case failed(UpstreamError)
 }
 
 /// The settings of an `UpstreamClient`.

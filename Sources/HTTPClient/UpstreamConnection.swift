@@ -60,6 +60,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
 
     /// Sends `exchange`; the connection must be idle.
     func begin(_ exchange: ActiveRequest) {
+        guard exchange.purpose != .connectionCheck else {
+            close()
+            return upstream.complete(exchange, HeaderFields())
+        }
         self.exchange = exchange
         exchange.connection = self
         exchange.isSent = true
@@ -279,7 +283,11 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             hasServed = true
             self.exchange = nil
             upstream.complete(exchange, trailers)
-            if machine.isIdle { upstream.release(self) } else { close() }
+            if machine.isIdle, exchange.purpose == .relay {
+                upstream.release(self)
+            } else {
+                close()
+            }
         case .failed(let failure):
             let isStale = failure == .closed && hasServed && !machine.hasReceived
             close()
@@ -302,7 +310,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             // epoll has no room for the socket, so that its events would be missed.
             let exchange = exchange
             close()
-            if let exchange { upstream.fail(exchange, .unreachable(error.description)) }
+            // Not `unreachable`, which promises that the upstream has not seen the request.
+            if let exchange { upstream.fail(exchange, .closed) }
         }
     }
 

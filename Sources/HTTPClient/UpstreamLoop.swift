@@ -62,6 +62,7 @@ final class UpstreamLoop {
     func start(
         _ id: UInt64,
         _ request: ClientRequest,
+        for purpose: RequestPurpose,
         _ listener: @escaping UpstreamClient.Listener
     ) {
         var request = request
@@ -69,6 +70,7 @@ final class UpstreamLoop {
             request.fields.append("Host", settings.address.authority)
         }
         let exchange = ActiveRequest(id, request, upstream: self, listener: listener)
+        exchange.purpose = purpose
         exchanges[id] = exchange
         count { $0.requests += 1 }
         guard !isStopped else { return fail(exchange, .stopped) }
@@ -121,12 +123,12 @@ final class UpstreamLoop {
     // MARK: Connections
 
     private func place(_ exchange: ActiveRequest) {
-        if let connection = idle.popLast() {
+        if exchange.purpose == .relay, let connection = idle.popLast() {
             connection.begin(exchange)
         } else if addresses.isEmpty {
             wait(exchange)
             lookUp()
-        } else if mayConnect {
+        } else if mayConnect || exchange.purpose != .relay {
             connect(exchange)
         } else {
             wait(exchange)
@@ -293,6 +295,7 @@ final class ActiveRequest {
     let deadline: Instant
     private let upstream: UpstreamLoop
     private let listener: UpstreamClient.Listener
+    var purpose: RequestPurpose = .relay
     /// The connection that is used or being made for it.
     var connection: UpstreamConnection?
     /// Whether `connection` has got its head.

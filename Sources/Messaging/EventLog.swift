@@ -152,6 +152,8 @@ package enum EventType: String, CaseIterable, Sendable {
     case userEvent = "user-event"
     /// The status of a sent message has changed after the answer to its sender.
     case receipt
+    /// An instance of a service has appeared, has changed, or is gone.
+    case serviceUpdate = "service-update"
     /// A reader has missed events, or user events have not reached the node.
     case gap
 

@@ -98,7 +98,7 @@ struct PingctlCommand: ParsableCommand {
                     DoctorCommand.self, EventsCommand.self, WaitCommand.self, JoinCommand.self,
                     LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
                     RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
-                    InspectCommand.self,
+                    InspectCommand.self, ServicesCommand.self,
                 ]
             ),
             CommandGroup(

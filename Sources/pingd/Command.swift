@@ -59,7 +59,7 @@ struct PingdCommand: ParsableCommand {
 
             pingd logs to standard error, and prints the messages of the demo (--ping) to \
             standard output. SIGTERM or SIGINT leaves the cluster and stops; a second one stops at \
-            once. SIGHUP reloads the file: log level, keys, tags, and the HTTP API's \
+            once. SIGHUP reloads the file: log level, keys, tags, services, and the HTTP API's \
             certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
             nothing changes. Open requests that the new settings refuse end.
 
@@ -86,6 +86,7 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "HTTP API") var http: Flags<HTTPSettings>
     @OptionGroup(title: "HTTP API") var tls: Flags<TLSSettings>
     @OptionGroup(title: "Proxy") var proxy: Flags<ApplicationSettings>
+    @OptionGroup(title: "Services") var services: Flags<ServiceSettingGroup>
     @OptionGroup(title: "Configuration and log") var source: SourceOptions
     @OptionGroup(title: "Configuration and log") var log: Flags<LogSettings>
     @OptionGroup(title: "Protocol") var gossip: Flags<ProtocolSettings>
@@ -97,6 +98,7 @@ struct PingdCommand: ParsableCommand {
         [
             identity.texts, cluster.texts, history.texts, gossip.texts, tuning.texts,
             messages.texts, journal.texts, http.texts, tls.texts, limits.texts, proxy.texts,
+            services.texts,
             log.texts, observe.texts,
         ]
         .reduce(into: [:]) { all, texts in all.merge(texts) { $1 } }

@@ -35,6 +35,7 @@ import Testing
         Target(name: "snappy", check: SnappyProperties.check),
         Target(name: "answer", check: AnswerProperties.check),
         Target(name: "state", check: StateProperties.check),
+        Target(name: "services", check: ServiceTagProperties.check),
     ]
 
     private static let folder = Repository.file("Tests/FuzzTests/Cases")

@@ -7,6 +7,7 @@ import HTTPServer
 import Journal
 import Messaging
 import Serf
+import ServiceRouting
 import TestSupport
 import Testing
 
@@ -64,6 +65,7 @@ import Testing
         // What takes every method is described with those that a description knows.
         for method in ["get", "post", "put", "patch", "delete"] {
             routes.insert("\(method) /proxy/{member}/{path}")
+            routes.insert("\(method) /services/{name}/proxy/{path}")
         }
         #expect(routes.count >= 10)
         #expect(try Self.operations() == routes)
@@ -118,7 +120,15 @@ import Testing
             .outboxFull(messages: 1, bytes: 1), .notReadable("a"), .answerTooLarge("a", limit: 1),
             .tooManyCopies, .tooManyReads, .doctorIsBusy, .tooManyQueries(limit: 1),
             .serf(.tooLong(bytes: 3, limit: 1), payloadBytes: 1),
-        ] + ofServer + ofCalls
+        ] + ofServer + ofCalls + ofServices
+
+    private static let ofServices: [Problem] =
+        ServiceName("a").map { name -> [Problem] in
+            [
+                .noSuchService("a", among: []), .notProxied(name),
+                .noHealthyInstance(Service(name, instances: [])),
+            ]
+        } ?? []
 
     private static let ofServer: [Problem] =
         [

@@ -25,7 +25,7 @@ import Testing
 
     /// The same without what is relayed, whose methods and bodies are the application's.
     private static func ownRequests() throws -> [(method: String, path: String)] {
-        try requests().filter { !$0.path.hasPrefix("/proxy/") }
+        try requests().filter { !$0.path.contains("/proxy/") }
     }
 
     /// Asks each of them in some way, and expects one refusal and nothing done.

@@ -140,7 +140,7 @@ import Wire
             served == [
                 "/", "/openapi.yaml", "/healthz", "/readyz", "/self", "/status", "/doctor",
                 "/metrics", "/samples", "/backup", "/history", "/owner", "/sd/prometheus",
-                "/members", "/members/only", "/members/only/forget",
+                "/members", "/members/only", "/members/only/forget", "/services", "/services/only",
             ]
         )
     }

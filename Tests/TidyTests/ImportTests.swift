@@ -26,6 +26,7 @@ import Testing
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
         "MulticastDNS": ["TextForms"],
+        "ServiceRouting": ["Determinism", "TextForms"],
         "Counting": [],
         "PrometheusText": ["CoreMetrics"],
         "Reactor": ["CLinux", "Glibc", "Determinism", "HeapModule"],
@@ -46,6 +47,7 @@ import Testing
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
             "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis", "Inspection",
+            "ServiceRouting",
         ],
         "Inspection": [
             "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
@@ -58,12 +60,12 @@ import Testing
             "ArgumentParser",
             "PrometheusText", "YAMLText", "FoundationEssentials", "Logging", "Reactor", "TLS",
             "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc", "TextForms",
-            "Inspection", "WireSecurity", "Wire", "MemberAddresses",
+            "Inspection", "WireSecurity", "Wire", "MemberAddresses", "ServiceRouting",
         ],
         "pingctl": [
             "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",
             "CWatchdog", "FoundationEssentials", "Glibc", "TextForms", "Inspection", "Reactor",
-            "Wire", "WireSecurity", "Dispatch", "MemberAddresses",
+            "Wire", "WireSecurity", "Dispatch", "MemberAddresses", "ServiceRouting",
         ],
         "pingsim": ["Simulation", "ArgumentParser", "Glibc", "TextForms"],
         "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],
@@ -88,6 +90,7 @@ import Testing
         let pure: Set = [
             "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
             "GatewayAPI", "Simulation", "MulticastDNS", "TextForms", "BoundedCollections",
+            "ServiceRouting",
         ]
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",

@@ -60,7 +60,8 @@ import Testing
                 "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",
-                "proxy-listen", "proxy-methods", "proxy-path", "send-buffer-bytes", "upstream",
+                "proxy-listen", "proxy-methods", "proxy-path", "send-buffer-bytes",
+                "service", "service-check", "service-domain", "upstream",
                 "upstream-ca",
             ]
         )

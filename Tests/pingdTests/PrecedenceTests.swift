@@ -119,11 +119,14 @@ import Testing
             "log-format": "json", "relay-broadcasts": "true", "no-crash-detection": "true",
             "observe": "h",
             "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
-            "observe-tls-server-name": "h",
+            "observe-tls-server-name": "h", "service": "a=tcp://h:1", "service-check": "a=/ok",
+            "service-check-interval": "3s", "service-domain": "h",
         ]
         // What must be given for others to be possible.
         let needed = [
             "join-once": ["join": ["h"]],
+            "service-check": ["service": ["a=http://h"]],
+            "service-domain": ["proxy-listen": ["h"]],
             "delegate-protocol-min": [
                 "delegate-protocol-max": ["3"], "delegate-protocol-version": ["2"],
             ],

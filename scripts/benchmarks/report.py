@@ -39,6 +39,8 @@ class Row:
 
 
 MEMBERS = "GET /members"
+FAULTS = {"application": "application killed", "node": "node killed", "rolling": "rolling restart",
+          "hang": "node hangs", "cut": "network cut"}
 ROWS = [
     Row("kill -9 until all of 16 nodes know", "crash", "of-16", "s", "go", ratio_at_most=0.15),
     Row("kill -9 until all of 100 nodes know", "crash", "of-100", "s", "go", ratio_at_most=0.15),
@@ -90,6 +92,25 @@ ROWS = [
     Row("the same, encrypted", "bulk", "sealed-rate", "MB/s", at_least=250),
     Row("resident that the body adds", "bulk", "plain-more", "MiB", at_most=16),
     Row("the same, encrypted", "bulk", "sealed-more", "MiB", at_most=16),
+    Row("request to a service, CPU (other: /proxy)", "services", "few-service-cpu", "us", "pingd",
+        "few-proxy-cpu", ratio_at_most=1.15),
+    Row("the same among 1,000 members", "services", "many-service-cpu", "us", "pingd",
+        "many-proxy-cpu", ratio_at_most=1.15),
+    *(row for fault, title in FAULTS.items() for row in [
+        Row(f"{title}, GETs that fail", "failover", f"{fault}-GET-failed", "", "haproxy",
+            at_most=0),
+        Row(f"{title}, slowest GET", "failover", f"{fault}-GET-slowest", "ms", "haproxy",
+            at_most=3000),
+        Row(f"{title}, POSTs that fail", "failover", f"{fault}-POST-failed", "", "haproxy",
+            at_most=0 if fault == "rolling" else None),
+        Row(f"{title}, slowest POST", "failover", f"{fault}-POST-slowest", "ms", "haproxy"),
+        Row(f"{title}, POSTs that run twice", "failover", f"{fault}-twice", "", "haproxy",
+            at_most=0),
+    ]),
+    Row("new instance, first good check to first request", "failover", "new-time", "ms", "haproxy",
+        at_most=2000),
+    Row("instance ten times slower, of its even share", "failover", "slow-share", "%", "haproxy",
+        at_most=50),
     Row("10,000 parked connections, more resident", "parked", "more", "MiB", "go", at_most=20),
     Row(f"{MEMBERS} p99 with them (other: without)", "parked", "with-p99", "ms", "pingd",
         "without-p99"),
@@ -132,8 +153,8 @@ ROWS = [
 # What is better when it is more; of everything else less is.
 GAINS = ("rate", "pings")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
-         "unwatched": "no crash detection",
-         "nats": "NATS", "tenth": "a tenth of the size", "": ""}
+         "nats": "NATS", "haproxy": "haproxy", "unwatched": "no crash detection",
+         "tenth": "a tenth of the size", "": ""}
 
 
 def read(path: str) -> Taken:

@@ -313,6 +313,11 @@ def link_trials():
     yield bytes([24, 1, 4, 0, 64, 0, 1, 1, 1, 0, 0, 90, 255, 255, 255])
 
 
+def services():
+    """The value of a member's tag."""
+    yield b"api:hfit3n1x0a;db:tref3n1x4k:5432;web:s5033n1x4k:443:fd00::1"
+
+
 def looks(key):
     """A field of what real clusters have answered."""
     for file in sorted((VECTORS / "clusters").glob("*.json")):
@@ -340,7 +345,7 @@ TARGETS = {
     "chunked": chunked, "target": target, "json": json_texts, "lines": json_lines,
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "trial-request": trial_requests, "link-trial": link_trials,
-    "snappy": snappy, "answer": answers, "state": states,
+    "snappy": snappy, "answer": answers, "state": states, "services": services,
 }
 
 

@@ -51,6 +51,7 @@ CALLS = {
 # The application beside node1 is the API of node2, which has nothing but GET there; its refusal is an
 # answer too.
 PROXY = {"member": "node1", "path": "healthz", "body": "hello"}
+SERVICE_PROXY = {"name": "api", "path": "healthz", "body": "hello"}
 
 
 def plain(name):
@@ -214,6 +215,8 @@ def main():
             calls = CALLS.get(name, [({}, None)])
             if path.startswith("/proxy/"):
                 calls = [(PROXY, 200 if method == "get" else 405)]
+            if path.startswith("/services/{name}/proxy/"):
+                calls = [(SERVICE_PROXY, 200 if method == "get" else 405)]
             for given, expected in calls:
                 status, answer = client.call(function, arguments_for(function, operation, given))
                 if expected != status and (expected or status not in range(200, 205)):

@@ -31,6 +31,8 @@ def schema_of(event):
         return "Gap"
     if event == "receipt":
         return "Receipt"
+    if event == "service-update":
+        return "ServiceEvent"
     if event == "user-event":
         return "UserEvent"
     return "MemberEvent" if event.startswith("member-") else "Message"

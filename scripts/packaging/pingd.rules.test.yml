@@ -157,3 +157,24 @@ tests:
         exp_samples:
           - { labels: '{alertname="PingdObservedTrouble",instance="a"}', value: 1 }
           - { labels: '{alertname="PingdNotReady",instance="b"}', value: 1 }
+
+  - name: a service is down without a healthy instance, unless all its members have left
+    interval: 1m
+    input_series:
+      - series: 'pingd_service_instances{job="pingd",instance="a",service="api",health="healthy"}'
+        values: '1x5 0x5'
+      - series: 'pingd_service_instances{job="pingd",instance="a",service="api",health="failing"}'
+        values: '1x5 2x5'
+      - series: 'pingd_service_instances{job="pingd",instance="a",service="old",health="healthy"}'
+        values: '0x11'
+      - series: 'pingd_service_instances{job="pingd",instance="a",service="old",health="left"}'
+        values: '2x11'
+    alert_rule_test:
+      - { eval_time: 4m, alertname: PingdServiceDown, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: PingdServiceDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: pingd, service: api }
+            exp_annotations:
+              summary: The service api has no healthy instance
+              description: Its requests get 503. pingctl services shows the reason of each instance.

@@ -294,6 +294,19 @@ groups:
           description: >-
             Replace the file of http-tls-cert, then reload pingd. Open connections go on.
 
+      - alert: PingdServiceDown
+        # Not for a service whose members have all left on purpose.
+        expr: >-
+          count by (job, service) (
+            pingd_service_instances{health="healthy"} == 0
+            and ignoring (health) pingd_service_instances{health!~"healthy|left"}
+          )
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The service {{ $labels.service }} has no healthy instance"
+          description: Its requests get 503. pingctl services shows the reason of each instance.
+
       - alert: PingdDescriptorsRunOut
         expr: process_open_fds{job="pingd"} / process_max_fds{job="pingd"} > 0.8
         for: 5m

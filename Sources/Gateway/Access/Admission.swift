@@ -19,6 +19,8 @@ final class AccessPolicy: Sendable {
     private let names: Set<String>?
     /// What the listener serves beside the API.
     private let applications: Applications
+    /// Domains below which a host names a service; empty if applications share the API's origin.
+    private let serviceDomains: Set<String>
 
     /// Which requests are for the applications beside members, whose pages must not use the API.
     private enum Applications: Equatable {
@@ -60,6 +62,7 @@ final class AccessPolicy: Sendable {
         _ applications: Applications
     ) {
         self.applications = applications
+        serviceDomains = applications == .none ? [] : Set(settings.serviceDomains + ["localhost"])
         tokens = settings.tokens
         allowed = settings.allowed
         origins = AllowedOrigins(settings.origins)
@@ -102,8 +105,25 @@ final class AccessPolicy: Sendable {
             if let site, isForeign(site, head) { return .foreignSite }
         }
         if let refusal = refusalByPermission(head) { return refusal }
-        guard servesApplications(at: host), !head.path.hasPrefix("/proxy/") else { return nil }
+        guard servesApplications(at: host), !Self.isRelayed(head), host.flatMap(service) == nil
+        else { return nil }
         return .server(.notFound(path: head.path))
+    }
+
+    /// Whether the path leads to an application; below `/services`, only those need `send`.
+    private static func isRelayed(_ head: RequestHeadInfo) -> Bool {
+        head.path.hasPrefix("/proxy/") || head.group == .send && head.path.hasPrefix("/services/")
+    }
+
+    /// The first label of a host like `api.localhost`; `nil` for the node's own names and others.
+    func service(at authority: String) -> String? {
+        guard !serviceDomains.isEmpty else { return nil }
+        let host = HostName.canonical(HostPort(authority: authority).host)
+        let parts = host.parts(separatedBy: ".", atMost: 2)
+        guard parts.count == 2, serviceDomains.contains(parts[1]), names?.contains(host) != true,
+            applications != .atHost(host)
+        else { return nil }
+        return parts[0]
     }
 
     /// Whether requests for this host reach applications alone.
@@ -113,6 +133,7 @@ final class AccessPolicy: Sendable {
         case .only: true
         case .atHost(let name):
             host.map { HostName.canonical(HostPort(authority: $0).host) } == name
+                || host.flatMap(service) != nil
         }
     }
 
@@ -171,6 +192,7 @@ final class AccessPolicy: Sendable {
         guard let names else { return true }
         let host = HostPort(authority: authority).host
         return Self.isAddress(host) || names.contains(HostName.canonical(host))
+            || service(at: authority) != nil
     }
 
     /// Whether the host is an IP address: dotted IPv4, or anything in brackets.
@@ -240,6 +262,9 @@ final class AccessControl: Sendable {
     @Sendable func fieldChange(for request: HeaderFields) -> Router.FieldChange? {
         current.withLock { $0 }.origins.change(for: request)
     }
+
+    /// See `AccessPolicy.service(at:)`.
+    func service(at host: String) -> String? { current.withLock { $0 }.service(at: host) }
 
     /// See `AccessPolicy.takesTokens`.
     @Sendable func takesTokens() -> Bool { current.withLock { $0 }.takesTokens }

@@ -126,7 +126,7 @@ const happened = (type, text, id, signal) => {
     verify(signal);
   } else if (type === "user-event") {
     log(userEvent(event, id));
-  } else if (type !== "receipt") {
+  } else if (type !== "receipt" && type !== "service-update") {
     log(messageEvent(type, event));
     radar.pulse(event.from, type);
   }

@@ -13,7 +13,7 @@ const groups = (() => {
   const paintChoices = () => {
     const names = new Set();
     for (const member of members.values()) {
-      for (const name of Object.keys(member.meta ?? {})) if (name !== "pingd") names.add(name);
+      for (const name of Object.keys(member.meta ?? {})) if (!isOwnTag(name)) names.add(name);
     }
     const choices = [...names].sort().slice(0, LIMITS.tags);
     if (tagName !== "" && !choices.includes(tagName)) choices.push(tagName);

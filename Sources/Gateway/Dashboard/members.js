@@ -21,8 +21,9 @@ const ORDERS = {
   since: (a, b) => a.since < b.since ? 1 : a.since > b.since ? -1 : 0,
 };
 
+const isOwnTag = key => key === "pingd" || key === "pingd.svc";
 const tagsOf = member => member.tags ??= Object.entries(member.meta ?? {})
-  .filter(([key]) => key !== "pingd")
+  .filter(([key]) => !isOwnTag(key))
   .map(([key, value]) => `${key}=${typeof value === "string" ? value : JSON.stringify(value)}`);
 
 /* Whether `text` fits a pattern with `*` for any characters and `?` for one. It takes at most as

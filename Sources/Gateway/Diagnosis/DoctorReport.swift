@@ -104,7 +104,8 @@ struct DoctorReport: Sendable {
             trials: conclusion.trials,
             probeTimeout: own.report.probeTimeout
         )
-        let findings = words.findings(of: conclusion.faults) + comparison.findings(conclusion)
+        let findings =
+            words.findings(of: conclusion.faults) + comparison.findings(conclusion) + own.services
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(
             at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),

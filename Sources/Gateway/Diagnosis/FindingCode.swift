@@ -14,6 +14,11 @@ enum FindingCode: String, CaseIterable, Sendable {
     /// Members speak versions of the gossip protocol that others do not understand.
     case incompatibleVersions = "incompatible-versions"
 
+    // MARK: Services
+
+    case serviceDown = "service-down"
+    case instanceFailing = "instance-failing"
+
     // MARK: One node
 
     case notJoined = "not-joined"

@@ -22,6 +22,8 @@ struct SelfExamination: Sendable {
         var isReady: Bool
         /// What this node cannot know at the moment, a sentence each.
         var unchecked: [String]
+        /// Findings about the services of the cluster.
+        var services: [FindingBody] = []
     }
 
     /// Members that have fallen silent within this time may explain a poor health score.
@@ -70,7 +72,8 @@ struct SelfExamination: Sendable {
             troubles: troubles,
             own: NodeFindings.of(figures),
             isReady: access.isReady && figures.stored?.trouble == nil,
-            unchecked: Self.unchecked(report.name, readiness)
+            unchecked: Self.unchecked(report.name, readiness),
+            services: access.roster.servicesSoFar.findings
         )
     }
 

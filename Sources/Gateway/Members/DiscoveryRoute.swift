@@ -4,6 +4,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import ServiceRouting
 import TextForms
 
 /// `GET /sd/prometheus`: members as Prometheus's `http_sd_config` reads them, one group of one
@@ -23,17 +24,22 @@ struct DiscoveryRoute: Sendable {
     private func targets(_ request: Request) throws(Problem) -> Response {
         let query = try DiscoveryQuery(request.query)
         let snapshot = try roster.complete()
+        var service: ServiceName?
+        if let name = query.service { service = try roster.services().service(named: name).name }
         let writer = MemberWriter(server)
         let displaced = Self.displacedMembers(of: snapshot, query, writer)
         var json = JSONWriter(capacity: 64 + 256 * snapshot.members.count)
         json.openArray()
         for member in snapshot.members where query.includes(member) {
             guard !displaced.contains(member.name) else { continue }
+            let instance = service.flatMap(member.instance)
+            guard service == nil || instance != nil else { continue }
             let metadata = MemberMetadata(member.metadata)
             let isSelf = snapshot.isLocal(member)
             let target =
                 query.port.map { "\(HostPort(authority: member.address).host):\($0)" }
-                ?? writer.http(of: member, isSelf: isSelf, metadata)
+                ?? (service == nil
+                    ? writer.http(of: member, isSelf: isSelf, metadata) : instance?.address)
             guard let target, !target.hasPrefix("unix:") else { continue }
             json.openObject()
             json.key("targets")
@@ -41,9 +47,11 @@ struct DiscoveryRoute: Sendable {
             json.string(target)
             json.closeArray()
             json.key("labels")
-            let speaksTLS = isSelf ? writer.speaksTLS : metadata?.speaksTLS == true
+            let speaksTLS =
+                instance.map { $0.offer.scheme == .https }
+                ?? (isSelf ? writer.speaksTLS : metadata?.speaksTLS == true)
             let scheme = query.port == nil && speaksTLS ? [("__scheme__", "https")] : []
-            write(labels(of: member, metadata) + scheme, to: &json)
+            write(labels(of: member, metadata, instance) + scheme, to: &json)
             json.closeObject()
         }
         json.closeArray()
@@ -68,12 +76,16 @@ struct DiscoveryRoute: Sendable {
 
     private func labels(
         of member: Member,
-        _ metadata: MemberMetadata?
+        _ metadata: MemberMetadata?,
+        _ instance: ServiceInstance?
     ) -> [(name: String, value: String)] {
         var labels = [
             ("name", member.name), ("state", member.state.rawValue), ("address", member.address),
         ]
-        for tag in metadata?.tags ?? [] where tag.key != NodeAdvertisement.key {
+        if let instance {
+            labels += [("service", instance.offer.name.text), ("health", instance.health.rawValue)]
+        }
+        for tag in metadata?.tags ?? [] where !NodeAdvertisement.reservedKeys.contains(tag.key) {
             labels.append(("tag_" + Self.labelName(tag.key), tag.text))
         }
         return labels.map { ("__meta_pingd_" + $0, $1) }
@@ -108,11 +120,14 @@ struct DiscoveryQuery {
     private var filter = MemberFilter.all
     /// `nil` for the members' own HTTP APIs.
     private(set) var port: UInt16?
+    /// The service whose instances are the targets.
+    let service: String?
 
     init(_ query: Query) throws(Problem) {
-        for pair in query.pairs where pair.name != "port" {
+        service = try query.single("service")
+        for pair in query.pairs where pair.name != "port" && pair.name != "service" {
             guard try filter.add(pair) else {
-                throw .unknownParameter(pair.name, known: ["port"] + MemberFilter.names)
+                throw .unknownParameter(pair.name, known: ["port", "service"] + MemberFilter.names)
             }
         }
         guard let text = try query.single("port") else { return }

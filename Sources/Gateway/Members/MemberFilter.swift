@@ -3,6 +3,7 @@
 import GatewayAPI
 import HTTPServer
 import Memberlist
+import ServiceRouting
 
 /// Selects the members that `GET /members` shows: every condition must hold.
 struct MemberFilter: Equatable, Sendable {
@@ -12,6 +13,8 @@ struct MemberFilter: Equatable, Sendable {
     private var names = Glob()
     /// The values that each tag must have, by the bytes of its name.
     private var tags: [[UInt8]: Set<String>] = [:]
+    /// A member must have a healthy instance of this service.
+    var service: ServiceName?
 
     static let all = MemberFilter()
     /// The parameter for a tag, for error messages.
@@ -83,6 +86,7 @@ struct MemberFilter: Equatable, Sendable {
     func includes(_ member: Member) -> Bool {
         guard states.isEmpty || states.contains(member.state) else { return false }
         guard names.isEmpty || names.matches(member.name) else { return false }
+        if let service, member.instance(of: service)?.health != .healthy { return false }
         guard !tags.isEmpty else { return true }
         return MemberMetadata(member.metadata)?.hasTags(tags) == true
     }

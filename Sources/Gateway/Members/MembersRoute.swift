@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import ServiceRouting
 import Synchronization
 import TextForms
 
@@ -36,6 +37,10 @@ final class MembersRoute: Sendable {
             return .now(unchanged(request) ?? response(to: request, .all))
         }
         let query = try MembersQuery(request.query)
+        // A client that follows the list gets an empty one when the service disappears.
+        if let name = query.filter.service, query.after == nil, let known = try? roster.services() {
+            _ = try known.service(named: name.text)
+        }
         guard let after = query.after, query.wait > .zero, roster.version <= after
         else { return .now(response(to: request, query.filter)) }
         return .parked(on: roster.topic, deadline: query.wait) { [self] last in
@@ -106,6 +111,8 @@ final class MembersRoute: Sendable {
 
 /// The parameters of `GET /members`.
 struct MembersQuery: Equatable, Sendable {
+    private static let ownNames: [String] = ["service", "after", "wait"]
+
     var filter = MemberFilter.all
     /// Respond when the version is higher than this one.
     var after: UInt64?
@@ -113,10 +120,14 @@ struct MembersQuery: Equatable, Sendable {
     var wait: Duration = .zero
 
     init(_ query: Query) throws(Problem) {
-        for pair in query.pairs where pair.name != "after" && pair.name != "wait" {
+        for pair in query.pairs where !Self.ownNames.contains(pair.name) {
             guard try filter.add(pair) else {
-                throw .unknownParameter(pair.name, known: MemberFilter.names + ["after", "wait"])
+                throw .unknownParameter(pair.name, known: MemberFilter.names + Self.ownNames)
             }
+        }
+        if let text = try query.single("service") {
+            guard let name = ServiceName(text) else { throw .noSuchService(text, among: []) }
+            filter.service = name
         }
         if let text = try query.single("after") {
             guard let version = UInt64(digits: text) else {

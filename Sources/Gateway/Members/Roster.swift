@@ -36,6 +36,7 @@ final class Roster: Sendable {
     private let hooks = Mutex<Hooks?>(nil)
     private let timeout = Alarm()
     private let merged = Mutex<RosterSnapshot?>(nil)
+    private let catalog = Mutex<ServiceCatalog?>(nil)
 
     init(
         _ source: any MemberSource,
@@ -84,6 +85,22 @@ final class Roster: Sendable {
         let roster = RosterSnapshot(snapshot, former, version: version, isComplete: isComplete)
         merged.withLock { $0 = roster }
         return roster
+    }
+
+    /// The services of all members; throws while the node has not found its cluster.
+    func services() throws(Problem) -> ServiceCatalog {
+        let catalog = servicesSoFar
+        guard catalog.isComplete else { throw .membersNotKnown }
+        return catalog
+    }
+
+    /// The services of the members that are known by now, computed once for each version.
+    var servicesSoFar: ServiceCatalog {
+        let known = catalog.withLock { $0 }
+        if let known, known.version == version { return known }
+        let next = ServiceCatalog(soFar, after: known)
+        catalog.withLock { $0 = next }
+        return next
     }
 
     /// The version of `soFar`, which costs less.

@@ -7,10 +7,18 @@ extension Gateway {
     private static let noNode = "Only a member of a cluster has tags."
 
     /// Why the node cannot have these tags, a JSON object or nothing; `nil` if it can.
-    package func refusal(ofTags tags: [UInt8]) -> String? {
+    ///
+    /// Without `tags` the present ones count. `own` are the services that must fit beside them.
+    package func refusal(ofTags tags: [UInt8]?, beside own: ServiceSettings = ServiceSettings())
+        -> String?
+    {
         guard let metadata = services.node?.metadata else { return Self.noNode }
         do throws(Problem) {
-            _ = try metadata.present.replacingTags(with: .object(OwnMetadata(tags).tags))
+            var next = metadata.present
+            next.services = own.initialTag
+            _ = try next.replacingTags(
+                with: .object(tags.map { OwnMetadata($0).tags } ?? next.tags)
+            )
             return nil
         } catch {
             return error.body.detail

@@ -55,12 +55,11 @@ struct MetaRoute: Sendable {
         try request.requireJSON()
         let object = try BodyReader.object(request.body, maximumDepth: OwnMetadata.maximumDepth)
         if case .object(let members) = object,
-            members.contains(where: { $0.isCalled(NodeAdvertisement.key) })
+            let key = members.map(\.key).first(where: NodeAdvertisement.reservedKeys.contains)
         {
             throw .invalidRequest(
-                field: NodeAdvertisement.key,
-                reason:
-                    "pingd uses the tag \(NodeAdvertisement.key) itself; choose another name."
+                field: key,
+                reason: "pingd uses the tag \(key) itself; choose another name."
             )
         }
         return object

@@ -4,6 +4,7 @@ import JSONText
 import Messaging
 import Reactor
 import Serf
+import ServiceRouting
 import TextForms
 
 /// A member's metadata, when it is a JSON object, or the tags of a member of a Serf cluster.
@@ -76,13 +77,16 @@ struct MemberMetadata {
         return matches == wanted.count
     }
 
+    /// The value of the tag with the member's services.
+    var services: String? { members.first { $0.isCalled(ServiceTag.name) }?.value.string }
+
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
         members.compactMap { member in member.value.text.map { (member.key, $0) } }
     }
 }
 
-/// The metadata of this node: the operator's tags and the reserved tag of pingd.
+/// The metadata of this node: the operator's tags and the reserved tags of pingd.
 struct OwnMetadata: Equatable, Sendable {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
@@ -94,12 +98,16 @@ struct OwnMetadata: Equatable, Sendable {
     private(set) var tags: [JSONTree.Member] = []
     /// The value of the reserved tag.
     private(set) var announced: JSONTree?
+    /// The value of `ServiceTag`; `nil` without services.
+    var services: String?
 
-    /// Separates the reserved tag from the others; metadata of another form has no tags.
+    /// Separates the reserved tags from the others; metadata of another form has no tags.
     init(_ bytes: [UInt8]) {
         isForSerf = Tags.exact(bytes) != nil
-        let members = MemberMetadata(bytes)?.members ?? []
-        tags = members.filter { !$0.isCalled(NodeAdvertisement.key) }
+        let metadata = MemberMetadata(bytes)
+        let members = metadata?.members ?? []
+        tags = members.filter { !NodeAdvertisement.reservedKeys.contains($0.key) }
+        services = metadata?.services
         announced = members.first { $0.isCalled(NodeAdvertisement.key) }?.value
     }
 
@@ -118,6 +126,9 @@ struct OwnMetadata: Equatable, Sendable {
         var members = tags
         if let announced {
             members.append(JSONTree.Member(key: NodeAdvertisement.key, value: announced))
+        }
+        if let services {
+            members.append(JSONTree.Member(key: ServiceTag.name, value: .string(services)))
         }
         guard !isForSerf else {
             let texts = members.map { ($0.key, $0.value.text ?? "") }
@@ -140,6 +151,17 @@ struct OwnMetadata: Equatable, Sendable {
         guard case .object(let tags) = change(.object(tags)) else { return self }
         var changed = self
         changed.tags = try isForSerf ? tags.map(Self.asText) : tags
+        return try fitting(changed)
+    }
+
+    /// The same metadata with another value of `ServiceTag`.
+    func replacingServices(with services: String?) throws(Problem) -> OwnMetadata {
+        var changed = self
+        changed.services = services
+        return try fitting(changed)
+    }
+
+    private func fitting(_ changed: OwnMetadata) throws(Problem) -> OwnMetadata {
         let count = changed.bytes.count
         guard count <= Self.limitBytes else {
             throw .metadataTooLarge(
@@ -165,7 +187,7 @@ struct OwnMetadata: Equatable, Sendable {
 
     private var bytesOfTagsAlone: Int {
         var alone = self
-        alone.announced = nil
+        (alone.announced, alone.services) = (nil, nil)
         return alone.bytes.count
     }
 
@@ -180,6 +202,8 @@ struct OwnMetadata: Equatable, Sendable {
 package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name
+    /// The tags that only pingd itself may set.
+    package static let reservedKeys: [String] = [key, ServiceTag.name]
 
     let hasLanes: Bool
     /// The address of the HTTP API for other machines.
@@ -249,10 +273,12 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static func metadata(
         tags: [UInt8],
         _ announcement: NodeAdvertisement?,
+        services: String? = nil,
         forSerf: Bool = false
     ) -> [UInt8] {
         var metadata = OwnMetadata(startingWith: tags, forSerf: forSerf)
         metadata.announce(announcement)
+        metadata.services = services
         return metadata.bytes
     }
 }

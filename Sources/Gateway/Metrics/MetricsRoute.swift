@@ -45,6 +45,7 @@ struct MetricsRoute: Sendable {
         var writer = ExpositionWriter(capacity: 48 * 1_024)
         writeNode(found.report, to: &writer)
         writeMembers(to: &writer)
+        roster.servicesSoFar.write(to: &writer)
         registry.write(to: &writer)
         writer.write(counts.now(with: found.report))
         writeRequests(found.measurements, to: &writer)

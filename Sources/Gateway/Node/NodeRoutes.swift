@@ -134,7 +134,7 @@ struct HealthRoute: Sendable {
 /// A second request during the first one waits for the same leave.
 struct LeaveRoute: Sendable {
     let access: NodeAccess
-    /// Sends the user events that were accepted; takes at most `EventsAndQueries.finishTimeout`.
+    /// Drains the services, and sends the user events that were accepted.
     let finish: @Sendable () async -> Void
     /// Runs when the response is on its way; pingd then ends.
     let whenLeft: @Sendable () -> Void
@@ -146,8 +146,8 @@ struct LeaveRoute: Sendable {
     private func leave(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
-        return .respondingTask(.node(after: EventsAndQueries.finishTimeout + timeout * 2)) {
-            responder in
+        let finishing = LocalServices.announceTimeout + EventsAndQueries.finishTimeout
+        return .respondingTask(.node(after: finishing + timeout * 2)) { responder in
             await finish()
             await access.node.finishCalls(within: timeout)
             let response = await leave(within: timeout)

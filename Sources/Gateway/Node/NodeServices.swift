@@ -17,6 +17,8 @@ final class NodeServices: Sendable {
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
     let metadata: MetadataEditor
+    let localServices: LocalServices
+    let traffic: ServiceTraffic
     let keys: ClusterKeys
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
@@ -47,6 +49,8 @@ final class NodeServices: Sendable {
         proxy = parts.proxy
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
+        localServices = LocalServices(editor: metadata, proxy: proxy, logger: logger)
+        traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
@@ -86,7 +90,8 @@ final class NodeServices: Sendable {
             .add(to: &routes)
         BatchRoute(access: access, keys: idempotency, outbox: outbox).add(to: &routes)
         BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
-        proxyRoute.add(to: &routes)
+        proxyRoute.add(to: &routes, hosts: admission)
+        DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
         own.add(to: &routes)
         diagnosis.add(to: &routes)
         MetricsRoute(
@@ -101,8 +106,11 @@ final class NodeServices: Sendable {
         ConsumersRoute(consumers: consumers).add(to: &routes)
         MetaRoute(editor: metadata).add(to: &routes)
         JoinRoute(access: access).add(to: &routes)
-        LeaveRoute(access: access, finish: eventsAndQueries.finish, whenLeft: hooks.whenLeft)
-            .add(to: &routes)
+        let finish: @Sendable () async -> Void = { [localServices, eventsAndQueries] in
+            await localServices.drainAll()
+            await eventsAndQueries.finish()
+        }
+        LeaveRoute(access: access, finish: finish, whenLeft: hooks.whenLeft).add(to: &routes)
         KeysRoute(keys, access: access).add(to: &routes)
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)
@@ -122,6 +130,7 @@ final class NodeServices: Sendable {
                 case .event: method.answered(by: parts.feed.receiveEvents)
                 case .query: method.answered(by: eventsAndQueries.responder.answer)
                 case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }
+                case .service: { @Sendable [localServices] in localServices.take($0) }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)

@@ -11,6 +11,7 @@ enum PeerMethod: String, CaseIterable {
     case event = "pingd.event"
     case query = "pingd.query"
     case proxy = "pingd.proxy"
+    case service = "pingd.service"
     case read = "pingd.read"
     case view = "pingd.view"
     case test = "pingd.test"
@@ -35,7 +36,7 @@ enum PeerMethod: String, CaseIterable {
         // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
         case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)
         // Both bodies are streamed, so their length has no limit.
-        case .proxy: Rules(bodyLimit: .max, replyLimit: .max)
+        case .proxy, .service: Rules(bodyLimit: .max, replyLimit: .max)
         // The reply can list some 20,000 members.
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         case .view: Rules(bodyLimit: 64, replyLimit: ClusterView.byteLimit, permission: .read)

@@ -13,10 +13,10 @@ import TextForms
 /// Every pingd answers the method `self`. Later ones than the first release answer the other paths
 /// too, by the method `pingd.read`.
 final class NodesRoute: Sendable {
-    /// Paths of one segment that may be read; below `members` there is one for each member.
+    /// Paths of one segment that may be read; `members` and `services` have more below them.
     static let paths = [
         "self", "status", "members", "history", "probes", "samples", "metrics", "owner",
-        "coordinates", "rtt",
+        "coordinates", "rtt", "services",
     ]
     /// Answers that may be under way at once, since each is held in memory as a whole.
     static let readsAtOnce = 32
@@ -32,6 +32,7 @@ final class NodesRoute: Sendable {
     func add(to router: inout Router) {
         router.on(.get, "/nodes/{name}/{path}", for: .read, handle: read)
         router.on(.get, "/nodes/{name}/members/{member}", for: .read, handle: read)
+        router.on(.get, "/nodes/{name}/services/{service}", for: .read, handle: read)
     }
 
     private func read(_ request: Request) throws(Problem) -> Handling {
@@ -126,7 +127,8 @@ struct NodeReads: Sendable {
         let path = target.part(before: "?").parts(separatedBy: "/")
         guard path.first == "", path.count > 1 else { return false }
         return path.count == 2
-            ? NodesRoute.paths.contains(path[1]) : path.count == 3 && path[1] == "members"
+            ? NodesRoute.paths.contains(path[1])
+            : path.count == 3 && ["members", "services"].contains(path[1])
     }
 }
 

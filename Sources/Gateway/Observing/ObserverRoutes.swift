@@ -20,7 +20,7 @@ struct ObserverRoutes: Sendable {
         ("/messages", .read), ("/messages/{path...}", .read), ("/consumers", .read),
         ("/consumers/{name}", .operate), ("/meta", .read), ("/keys", .operate),
         ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
-        ("/rtt", .read), ("/nodes/{path...}", .read),
+        ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
     ]
 
     let sampler: Sampler

@@ -17,12 +17,13 @@ struct ApplicationTarget: Equatable, Sendable {
         self.path = path
     }
 
-    init(_ request: Request) {
+    /// The first `segments` of the path lead to the application, such as `/proxy/NAME`.
+    init(_ request: Request, below segments: Int = 2) {
         let whole = request.rawPath
         var slashes = 0
         let end = whole.utf8.firstIndex { byte in
             if byte == UInt8(ascii: "/") { slashes += 1 }
-            return slashes == 3
+            return slashes > segments
         }
         path = end.map { String(whole[$0...]) } ?? "/"
         var prefix = String(whole[..<(end ?? whole.endIndex)])

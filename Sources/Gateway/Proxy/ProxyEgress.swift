@@ -13,8 +13,16 @@ import Synchronization
 final class ProxyEgress: Sendable {
     private let exchange: CallHandle
     private let state: Mutex<State>
+    /// Held until the end, if the application is that of a service.
+    private let open: LocalService.OpenRequest?
 
-    init(_ exchange: CallHandle, of caller: String, at service: ProxyService) {
+    init(
+        _ exchange: CallHandle,
+        of caller: String,
+        at service: ProxyService,
+        as open: LocalService.OpenRequest? = nil
+    ) {
+        self.open = open
         self.exchange = exchange
         state = Mutex(State(caller: caller, service: service))
     }
@@ -32,7 +40,10 @@ final class ProxyEgress: Sendable {
             return state.request.take()
         }
         guard let (request, client) = request else { return }
-        let upstream = client.request(request) { events in self.change { $0.receive(events) } }
+        let upstream = client.request(request) { events in
+            if case .failed(let error)? = events.last { self.open?.failed(error) }
+            self.change { $0.receive(events) }
+        }
         state.withLock { state in
             state.upstream = upstream
             state.performUpstreamActions()

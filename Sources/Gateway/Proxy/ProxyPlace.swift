@@ -25,7 +25,7 @@ extension NodeServices {
         routes.admission = proxyAdmission.judge
         routes.admissionVersion = proxyAdmission.version
         routes.problem = { Problem.server($0).response }
-        proxyRoute(for: .all).add(to: &routes)
+        proxyRoute(for: .all).add(to: &routes, hosts: proxyAdmission)
         return routes
     }
 
@@ -37,7 +37,8 @@ extension NodeServices {
             takesTokens: admission.takesTokens,
             timeout: proxy?.responseTimeout ?? .seconds(65),
             counts: proxyCounts,
-            upgrades: upgrades
+            upgrades: upgrades,
+            traffic: traffic
         )
     }
 }

@@ -4,10 +4,14 @@ import HTTP1
 import HTTPServer
 import Memberlist
 import Messaging
+import ServiceRouting
 import Synchronization
 import TextForms
 
 /// `/proxy/{member}/{path}`: relays any request to the application beside a member.
+///
+/// `/services/{name}/proxy/{path}` and a host like `api.localhost` do the same with a healthy
+/// instance of a service.
 struct ProxyRoute: Sendable {
     /// Which requests of a server are relayed.
     enum Scope: Equatable, Sendable {
@@ -16,6 +20,8 @@ struct ProxyRoute: Sendable {
         case host(String)
         /// None, because clients reach the applications at this address.
         case elsewhere(String)
+
+        fileprivate var servesHosts: Bool { if case .elsewhere = self { false } else { true } }
     }
 
     let scope: Scope
@@ -27,22 +33,40 @@ struct ProxyRoute: Sendable {
     let timeout: Duration
     let counts: ProxyCounts
     let upgrades: UpgradeLimit
+    let traffic: ServiceTraffic
 
-    func add(to router: inout Router) {
+    /// `hosts` says which hosts name services.
+    func add(to router: inout Router, hosts: AccessControl) {
         for pattern in ["/proxy/{member}", "/proxy/{member}/{path...}"] {
-            router.onStreamed(pattern, for: .send) { request, client in
-                do throws(Problem) {
-                    return try begin(request, client)
-                } catch {
-                    counts.requests.increment()
-                    counts.failed.increment()
-                    return .now(error.response)
-                }
+            router.onStreamed(pattern, for: .send, handler(toMember))
+        }
+        for pattern in ["/services/{name}/proxy", "/services/{name}/proxy/{path...}"] {
+            router.onStreamed(pattern, for: .send, handler(toService))
+        }
+        guard scope.servesHosts else { return }
+        router.onHosts(
+            "{name}.localhost",
+            matching: { hosts.service(at: $0).map { ["name": $0] } },
+            for: .send,
+            handler(toHost)
+        )
+    }
+
+    private func handler(
+        _ begin: @escaping @Sendable (Request, StreamedExchange) throws(Problem) -> StreamedReply
+    ) -> StreamedHandler {
+        { request, client in
+            do throws(Problem) {
+                return try begin(request, client)
+            } catch {
+                counts.requests.increment()
+                counts.failed.increment()
+                return .now(error.response)
             }
         }
     }
 
-    private func begin(
+    private func toMember(
         _ request: Request,
         _ client: StreamedExchange
     ) throws(Problem) -> StreamedReply {
@@ -54,17 +78,81 @@ struct ProxyRoute: Sendable {
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
         let isLocal = name.utf8.elementsEqual(access.roster.localName.utf8)
         // This node is one intermediary, and another member the next.
-        let hops = ForwardLimit(request, hops: isLocal ? 1 : 2)
+        return try relay(request, client, at: ApplicationTarget(request), hops: isLocal ? 1 : 2) {
+            (name, nil)
+        }
+    }
+
+    private func toService(
+        _ request: Request,
+        _ client: StreamedExchange
+    ) throws(Problem) -> StreamedReply {
+        try checkScope(request)
+        let service = try service(of: request)
+        if let folder = Self.folder(wantedBy: request) { return .now(folder) }
+        return try relay(request, client, at: ApplicationTarget(request, below: 3), to: service)
+    }
+
+    private func toHost(
+        _ request: Request,
+        _ client: StreamedExchange
+    ) throws(Problem) -> StreamedReply {
+        let target = ApplicationTarget(request, below: 0)
+        return try relay(request, client, at: target, to: try service(of: request))
+    }
+
+    /// A healthy instance serves even before all members are known.
+    private func service(of request: Request) throws(Problem) -> Service {
+        let catalog = access.roster.servicesSoFar
+        let service = try catalog.service(named: request.parameters["name"] ?? "")
+        guard service.candidates.isEmpty else { return service }
+        guard catalog.isComplete else { throw .membersNotKnown }
+        let speaksHTTP = service.instances.contains { $0.offer.scheme != .tcp }
+        throw speaksHTTP ? .noHealthyInstance(service) : .notProxied(service.name)
+    }
+
+    private func relay(
+        _ request: Request,
+        _ client: StreamedExchange,
+        at target: ApplicationTarget,
+        to service: Service
+    ) throws(Problem) -> StreamedReply {
+        let key = request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
+        // A key could lead to the wrong instance while the right one is not known yet.
+        guard key == nil || access.roster.isComplete else { throw .membersNotKnown }
+        return try relay(request, client, at: target, hops: 2) { () throws(Problem) in
+            guard let first = traffic.begin(at: service, key: key) else {
+                throw .noHealthyInstance(service)
+            }
+            let isIdempotent = request.method.isIdempotent
+            return (
+                first.member, Failover(first, of: traffic, key: key, isIdempotent: isIdempotent)
+            )
+        }
+    }
+
+    /// Relays a request to the member that `choose` returns once the request is accepted.
+    private func relay(
+        _ request: Request,
+        _ client: StreamedExchange,
+        at target: ApplicationTarget,
+        hops: UInt32,
+        choose: () throws(Problem) -> (member: String, failover: Failover?)
+    ) throws(Problem) -> StreamedReply {
+        let hops = ForwardLimit(request, hops: hops)
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
-        let target = ApplicationTarget(request)
         var head = try heads.request(request, at: target, hidesToken: takesTokens())
         if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
         guard let bytes = RelayWriter.request(head, isWhole: head.length == .none) else {
             throw .proxyHeadTooLarge
         }
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        var (name, failover) = try choose()
         let place = head.isUpgrade ? upgrades.admit(to: name) : nil
-        guard !head.isUpgrade || place != nil else { throw .proxyBusy(name) }
+        guard !head.isUpgrade || place != nil else {
+            failover?.end()
+            throw .proxyBusy(name)
+        }
         counts.requests.increment()
         let ingress = ProxyIngress(
             of: head,
@@ -73,7 +161,8 @@ struct ProxyRoute: Sendable {
             heads: heads,
             client: client,
             counts: counts,
-            upgrade: place
+            upgrade: place,
+            failover: failover
         )
         ingress.start(bytes, by: access.node.call)
         return .open(timeout: timeout) { ingress.receive($0) }
@@ -176,4 +265,7 @@ final class UpgradePlace: Sendable {
     }
 
     deinit { limit.release(member) }
+
+    /// A place for the same connection at another member; `nil` if all are taken there.
+    func moved(to member: String) -> UpgradePlace? { limit.admit(to: member) }
 }

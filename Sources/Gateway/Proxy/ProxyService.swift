@@ -48,12 +48,17 @@ package final class ProxyService: Sendable {
     private let via: String
     /// The host and port of the application.
     private let authority: String
-    private let upstream: UpstreamClient?
+    let upstream: UpstreamClient?
 
-    let counts = ProxyCounts()
+    let counts: ProxyCounts
 
     /// Starts the thread that connects to the application, if there is one; `name` is this node's.
-    package init(_ settings: ProxySettings, of name: String) throws(Errno) {
+    package convenience init(_ settings: ProxySettings, of name: String) throws(Errno) {
+        try self.init(settings, of: name, counts: ProxyCounts())
+    }
+
+    private init(_ settings: ProxySettings, of name: String, counts: ProxyCounts) throws(Errno) {
+        self.counts = counts
         self.settings = settings
         self.name = name
         via = "1.1 \(ViaName.token(of: name))"
@@ -69,6 +74,13 @@ package final class ProxyService: Sendable {
         client.window = ProxyIngress.window
         client.largestPiece = RelaySender.largestPiece
         upstream = try UpstreamClient.start(client)
+    }
+
+    /// Starts the same for the application of a service, with the same limits and counts.
+    func serving(_ address: UpstreamAddress, trust: ServerTrust?) throws(Errno) -> ProxyService {
+        var settings = settings
+        (settings.upstream, settings.trust) = (address, trust)
+        return try ProxyService(settings, of: name, counts: counts)
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
@@ -124,6 +136,7 @@ package final class ProxyService: Sendable {
             )
         }
         address?.translateRequest(&fields)
+        if address?.publicAddress.prefix.isEmpty == true { fields.remove("X-Forwarded-Prefix") }
         fields.append("Host", address?.authority ?? authority)
         if head.isUpgrade, let wanted = head.fields["Upgrade"] { fields.append("Upgrade", wanted) }
         return .success(
@@ -179,6 +192,10 @@ final class ProxyCounts: Sendable {
     let refused = Number()
     /// Requests of members that got no complete response of the application.
     let broken = Number()
+    /// Requests that were sent to another instance of their service.
+    let retries = Number()
+    /// Requests that were not, because the budget was used up.
+    let retriesDenied = Number()
 
     private static let metrics: [Metric<ProxyCounts>] = [
         .counter("proxy_requests", "Clients' requests to /proxy.") { $0.requests.value },
@@ -198,6 +215,12 @@ final class ProxyCounts: Sendable {
                 .init("failed", named: "proxy-served-failed") { $0.broken.value },
             ]
         ),
+        .counter("service_retries", "Requests that were sent to another instance of a service.") {
+            $0.retries.value
+        },
+        .counter("service_retries_denied", "Retries that the budget of a service did not allow.") {
+            $0.retriesDenied.value
+        },
     ]
 
     var readings: Readings { Readings(Self.metrics, of: self) }

@@ -39,7 +39,7 @@ final class RoutedRequest: Sendable {
         requestID = RequestIDGenerator.accepted(head.fields["X-Request-Id"])
         fieldChange = router.fieldChange(head.fields)
         let raw = head.path
-        let match = router.route(head.method, raw)
+        let match = router.route(head)
         // A proxied path need not be UTF-8, because only the application decodes it.
         let isStreamed = if case .pass = match.action { true } else { false }
         let decoded = Self.decoded(raw) ?? (isStreamed ? raw : nil)

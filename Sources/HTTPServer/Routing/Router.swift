@@ -10,6 +10,7 @@ package import HTTP1
 package struct Router: Sendable {
     private var exact: [String: Route] = [:]
     private var patterns: [(pattern: PathPattern, route: Route)] = []
+    private var byHost: (match: HostMatch, route: Route)?
 
     /// The patterns, by the numbers under which their requests are counted.
     private(set) var routeNames = ["unmatched", "malformed"]
@@ -72,6 +73,25 @@ package struct Router: Sendable {
         change(pattern) { $0.add(method, group, .pass(handler)) }
     }
 
+    /// Returns the parameters of a request with this `Host`; `nil` if its path decides.
+    ///
+    /// As with `admission`, the result may depend only on the host and on `admissionVersion`.
+    package typealias HostMatch = @Sendable (_ host: String) -> [String: String]?
+
+    /// Adds the one handler that gets all requests for certain hosts, whatever their path.
+    ///
+    /// Its requests are counted under `name`.
+    package mutating func onHosts(
+        _ name: String,
+        matching match: @escaping HostMatch,
+        for group: RouteGroup,
+        _ handler: @escaping StreamedHandler
+    ) {
+        var route = Route(number: number(of: name))
+        route.add(nil, group, .pass(handler))
+        byHost = (match, route)
+    }
+
     private mutating func change(_ pattern: String, _ change: (inout Route) -> Void) {
         let parsed = PathPattern(pattern)
         let new = Route(number: number(of: pattern))
@@ -89,6 +109,15 @@ package struct Router: Sendable {
         if let number = routeNames.firstIndex(of: pattern) { return number }
         routeNames.append(pattern)
         return routeNames.count - 1
+    }
+
+    /// Finds the route of a request by its host, or else by its path.
+    func route(_ head: RequestHead) -> RouteMatch {
+        if let byHost, head.path != "*", let parameters = head.fields["Host"].flatMap(byHost.match)
+        {
+            return byHost.route.match(head.method, parameters)
+        }
+        return route(head.method, head.path)
     }
 
     /// Finds the route of the percent-encoded path `rawPath`.

@@ -39,6 +39,8 @@ final class CallEndpoint: DeadlineHandler {
 
     /// Whether the member was already dead, and perhaps restarting, when the call was made.
     private let isForDead: Bool
+    /// See `CallOrder.failsFast`.
+    private(set) var failsFast: Bool = false
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
@@ -73,6 +75,8 @@ final class CallEndpoint: DeadlineHandler {
         keepExcess(of: &order.body, isStreamed: &order.isStreamed)
         isSending = order.isStreamed
         deadline = order.timeout.map { now + $0 }
+        failsFast = order.failsFast
+        if failsFast { peer?.lane.endDialPause(at: now) }
         route = .waiting(order)
         guard !retry(at: now) else { return }
         guard peer?.wait(self) == true else { return end(.overloaded) }
@@ -164,6 +168,7 @@ final class CallEndpoint: DeadlineHandler {
             if let other { other.stopped(status) } else { onLane { $0.stop($1, status) } }
             closeIfComplete()
         case .cancel(let status): cancel(status)
+        case .withdraw(let evenIfSent): if peer != nil, evenIfSent || !wasSent { lost() }
         }
     }
 
@@ -314,8 +319,8 @@ final class CallEndpoint: DeadlineHandler {
         end(wasSent ? .forgotten : unsentFailure)
     }
 
-    /// Whether this node has made the call and has not written it, so that a restart does no harm.
-    var isUnsent: Bool { if case .outgoing = id { !wasSent } else { false } }
+    /// Whether the call can wait for a restart of the member: it is this node's, and not written.
+    var outlastsRestart: Bool { if case .outgoing = id { !wasSent && !failsFast } else { false } }
 
     /// Why a call has ended that the other node has never had.
     private var unsentFailure: CallFailure {

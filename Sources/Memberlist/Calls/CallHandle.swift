@@ -22,6 +22,9 @@ package struct CallHandle: Sendable {
         case stop(LaneStatus)
         /// Ends the call. No event follows.
         case cancel(LaneStatus)
+        /// Gives up a call to a member that does not answer; `CallEvent.ended` says whether the
+        /// member may have it. Unless `evenIfSent`, a call that it may have continues.
+        case withdraw(evenIfSent: Bool)
 
         /// Bytes of the body.
         fileprivate var size: Int {
@@ -94,6 +97,8 @@ package struct CallOrder: Sendable {
     package var isStreamed: Bool
     /// The time for the whole call; `nil` for no limit.
     package var timeout: Duration?
+    /// Whether the call ends as soon as a dial fails, because another member can take it.
+    package var failsFast: Bool = false
 
     package init(
         _ member: String,

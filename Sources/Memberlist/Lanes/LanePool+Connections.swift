@@ -20,13 +20,13 @@ extension LanePool {
     func dial(_ peer: PeerLane) {
         guard carries(peer), let address = node.zones.socketAddress(of: peer.endpoint),
             peer.sockets.count < PeerLane.socketLimit, sockets < Self.socketLimit
-        else { return peer.lane.dialFailed(at: now) }
+        else { return failDial(of: peer) }
         let stream: OwnedSocket
         do throws(Errno) {
             stream = OwnedSocket(try StreamSocket.connecting(to: address))
         } catch {
             peer.isRefused = error == .connectionRefused
-            return peer.lane.dialFailed(at: now)
+            return failDial(of: peer)
         }
         counts.dialled += 1
         let connection = LaneConnection(
@@ -39,6 +39,11 @@ extension LanePool {
         let key = node.framing.laneKeys.primary
         let socket = LaneSocket(connection, of: peer, key: key, isDialled: true, on: loop)
         start(socket, of: peer, on: stream)
+    }
+
+    private func failDial(of peer: PeerLane) {
+        peer.dialHasFailed()
+        peer.lane.dialFailed(at: now)
     }
 
     private func start(_ socket: LaneSocket, of peer: PeerLane, on stream: OwnedSocket) {
@@ -123,6 +128,7 @@ extension LanePool {
         } else if socket.isDialled {
             peer.isRefused = socket.isRefused
             if !peer.lane.isKept || !peer.hasNoWork { node.links.laneFailed(to: peer.name, end) }
+            if end == .lost { peer.dialHasFailed() }
         }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")

@@ -206,11 +206,17 @@ final class PeerLane: DeadlineHandler {
         return true
     }
 
+    /// Ends the calls that do not wait for another dial.
+    func dialHasFailed() {
+        guard lane.current == nil else { return }
+        for call in stalled + calls.values where call.failsFast { call.lost() }
+    }
+
     private func loseCalls() {
         let calls = stalled + self.calls.values
         let mayWait = awaitedUntil != nil
-        stalled.removeAll { !mayWait || !$0.isUnsent }
-        for call in calls where !mayWait || !call.isUnsent { call.lost() }
+        stalled.removeAll { !mayWait || !$0.outlastsRestart }
+        for call in calls where !mayWait || !call.outlastsRestart { call.lost() }
     }
 
     // MARK: The end

@@ -217,6 +217,9 @@ extension Lane {
         postponeDial(at: now)
     }
 
+    /// Lets the next dial begin at once, however many have failed.
+    package mutating func endDialPause(at now: Instant) { redialAt = min(redialAt, now) }
+
     private var wantsConnection: Bool {
         current == nil && dialling == nil && !isDialAsked
             && (isKept || !outgoing.isEmpty || !ours.isEmpty)
@@ -224,7 +227,8 @@ extension Lane {
 
     /// Ends the pause before the next dial, because the peer is back.
     package mutating func forgetFailures(at now: Instant) {
-        (failures, redialAt) = (0, min(redialAt, now))
+        failures = 0
+        endDialPause(at: now)
     }
 
     /// Delays the next dial; the pause doubles with each failure.

@@ -232,6 +232,11 @@ enum EventVariables {
         } else if let message = try? decoder.decode(MessageBody.self, from: data) {
             variables["PINGCTL_EVENT_AT"] = message.receivedAt
             variables["PINGCTL_EVENT_MEMBER"] = message.from
+        } else if let change = try? decoder.decode(ServiceEventBody.self, from: data) {
+            variables["PINGCTL_EVENT_AT"] = change.at
+            variables["PINGCTL_EVENT_NAME"] = change.service
+            variables["PINGCTL_EVENT_MEMBER"] = change.instance.member
+            variables["PINGCTL_EVENT_STATE"] = change.instance.health
         } else if let receipt = try? decoder.decode(ReceiptBody.self, from: data) {
             variables["PINGCTL_EVENT_AT"] = receipt.at
             variables["PINGCTL_EVENT_MEMBER"] = receipt.result.to

@@ -11,18 +11,19 @@ struct EventsCommand: TableCommand {
         abstract: "Shows events of the cluster as they happen, until you press Ctrl-C.",
         discussion: """
             On a terminal, the newest ten events come first. Types are member-join, member-update, \
-            member-suspect, member-alive, member-dead, member-leave, message, ping, pong and \
-            user-event, which pingctl event sends. After a broken connection pingctl goes on where \
-            it stopped. If events are missing, a note on standard error says which; in JSON it is \
-            an event of type gap. With -o json and ndjson each event is one line, with the data as \
-            sent. If there are several nodes, each line names its node.
+            member-suspect, member-alive, member-dead, member-leave, message, ping, pong, \
+            service-update, and user-event, which pingctl event sends. After a broken connection \
+            pingctl goes on where it stopped. If events are missing, a note on standard error says \
+            which; in JSON it is an event of type gap. With -o json and ndjson each event is one \
+            line, with the data as sent. If there are several nodes, each line names its node.
 
             A command after -- is run for each event, one at a time, in order. Its standard input \
             is the event as JSON. Its environment has PINGCTL_EVENT_ID, PINGCTL_EVENT_TYPE, \
             PINGCTL_EVENT_AT and PINGCTL_EVENT_ATTEMPT; for events about a member also \
             PINGCTL_EVENT_MEMBER, PINGCTL_EVENT_ADDRESS and PINGCTL_EVENT_STATE; for a user-event \
-            PINGCTL_EVENT_NAME. If a member is suspect or dead, PINGCTL_EVENT_SUMMARY explains \
-            why, and PINGCTL_EVENT_CAUSE is the code.
+            PINGCTL_EVENT_NAME; for a service-update that too, the member, and the health as the \
+            state. If a member is suspect or dead, PINGCTL_EVENT_SUMMARY explains why, and \
+            PINGCTL_EVENT_CAUSE is the code.
 
             With a command, pingctl remembers the last event that it has processed, and goes on \
             after it at the next start. If pingctl was killed while the command ran, the command \
@@ -240,6 +241,12 @@ struct EventTable {
             let why = receipt.result.error.map { ": \($0)" } ?? ""
             let detail = "\(receipt.id) \(receipt.result.status) (\(receipt.result.via))\(why)"
             return (receipt.at, receipt.result.to, detail)
+        case "service-update":
+            guard let event = try? decoder.decode(ServiceEventBody.self, from: data) else { break }
+            let why = event.instance.reason.map { ": \($0)" } ?? ""
+            return (
+                event.at, event.instance.member, "\(event.service) \(event.instance.health)\(why)"
+            )
         case "user-event":
             guard let event = try? decoder.decode(UserEventBody.self, from: data) else { break }
             let text = event.text ?? event.base64.map { "base64 " + $0 } ?? ""

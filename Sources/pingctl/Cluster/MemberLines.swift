@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Glibc
+import ServiceRouting
 import Terminal
 import TextForms
 
@@ -17,12 +18,12 @@ struct MemberLines: Equatable {
 
     /// What a template can show of a member.
     private enum Field: Equatable {
-        case name, ip, host, port, address, state, http
+        case name, ip, host, port, address, state, http, service
         case meta(String)
 
         private static let plain: [(word: String, field: Field)] = [
             ("name", .name), ("ip", .ip), ("host", .host), ("port", .port), ("address", .address),
-            ("state", .state), ("http", .http),
+            ("state", .state), ("http", .http), ("service", .service),
         ]
 
         static let known = plain.map(\.word).joined(separator: ", ") + " and meta.TAG"
@@ -38,7 +39,7 @@ struct MemberLines: Equatable {
         }
 
         /// `nil` if the member has no such tag, or does not tell.
-        func value(of member: MemberBody) -> String? {
+        func value(of member: MemberBody, service: ServiceName? = nil) -> String? {
             let address = HostPort(authority: member.address)
             switch self {
             case .name: return member.name
@@ -48,6 +49,12 @@ struct MemberLines: Equatable {
             case .address: return member.address
             case .state: return member.state
             case .http: return member.http
+            case .service:
+                let tag = Field.meta(ServiceTag.name).value(of: member) ?? ""
+                let offer = ServiceTag.offers(in: tag).first { $0.name == service }
+                return offer?.endpoint.map {
+                    HostPort.text(host: $0.host ?? Field.ip.value(of: member) ?? "", port: $0.port)
+                }
             case .meta(let key):
                 guard case .object(let tags) = member.meta else { return nil }
                 return tags.first { $0.key == key }?.value.plainText
@@ -67,6 +74,8 @@ struct MemberLines: Equatable {
     private let lines: [[Piece]]
     /// Whether names must be those of hosts.
     let isHosts: Bool
+    /// The service whose address `{{service}}` is.
+    private var service: ServiceName?
 
     /// `ADDRESS NAME`, as in hosts(5).
     static let hosts = MemberLines(
@@ -107,6 +116,16 @@ struct MemberLines: Equatable {
         } catch {
             throw .invalidTemplate(source: path, reason: error.sentence)
         }
+    }
+
+    /// The same lines for the instances of the service that `--service` names.
+    func showing(_ name: String?) throws(PingctlError) -> MemberLines {
+        guard name != nil || !lines.joined().contains(.field(.service)) else {
+            throw .invalidTemplate(source: "-o", reason: "{{service}} needs --service NAME")
+        }
+        var lines = self
+        lines.service = name.flatMap { ServiceName($0) }
+        return lines
     }
 
     private static func pieces(of row: String) throws(Malformed) -> [Piece] {
@@ -166,7 +185,7 @@ struct MemberLines: Equatable {
             switch piece {
             case .text(let plain): text += plain
             case .field(let field):
-                guard let value = field.value(of: member), !value.isEmpty else {
+                guard let value = field.value(of: member, service: service), !value.isEmpty else {
                     throw Omission(reason: nil)
                 }
                 guard Self.isHarmless(value) else {

@@ -71,7 +71,7 @@ enum MemberReport {
             return facts
         }
         // What pingd adds for itself is shown as `http`.
-        for tag in tags where tag.key != "pingd" {
+        for tag in tags where !TagText.isReserved(tag.key) {
             facts.append(["tag \(tag.key)", "\(tag.value.plainText)"])
         }
         return facts

@@ -20,8 +20,9 @@ struct MembersCommand: GatewayCommand {
             -o hosts and -o template=TEXT write one line for each member that is alive or suspect, \
             for the configuration of other programs. A template can have {{name}}, {{ip}}, \
             {{host}} (the address, an IPv6 one in brackets), {{port}}, {{address}}, {{state}}, \
-            {{http}} and {{meta.TAG}}; lines without them are written once. Members without the \
-            tag are left out. So are members whose name or tag could change the meaning of a line. \
+            {{http}}, {{meta.TAG}}, and {{service}} (host:port of the --service); lines without \
+            them are written once. Members without the tag, or whose service only they reach, are \
+            left out. So are members whose name or tag could change the meaning of a line. \
             -o template=@FILE reads the template from a file.
 
             --file writes the lines to a file; with --watch, again after each change. In a hosts \
@@ -41,6 +42,7 @@ struct MembersCommand: GatewayCommand {
               pingctl members -o ndjson | head -1
               pingctl members -o hosts --watch --file /etc/hosts
               pingctl members -o template='server {{host}}:8080;' --file web.conf
+              pingctl members --service api -o template='server {{service}};'
               pingctl members -o template='{{name}} {{ip}}' --watch -- ./reload
               pingctl members --url http://10.0.0.1:8946 --url http://10.0.0.2:8946
             """
@@ -77,6 +79,14 @@ struct MembersCommand: GatewayCommand {
         )
     )
     var meta: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Only members with a healthy instance of this service.",
+            valueName: "name"
+        )
+    )
+    var service: String?
 
     @Flag(help: "Keep running, and show what changes.")
     var watch = false
@@ -121,6 +131,9 @@ struct MembersCommand: GatewayCommand {
             throw ValidationError(
                 "name members, or choose them with --state, --name and --meta, not both"
             )
+        }
+        guard names.isEmpty || service == nil else {
+            throw ValidationError("name members, or choose them with --service, not both")
         }
         for tag in meta where TagText.parts(tag) == nil { throw TagText.error(tag) }
     }
@@ -173,6 +186,7 @@ struct MembersCommand: GatewayCommand {
         _ client: GatewayClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
+        let lines = try lines.showing(service)
         var file = try MemberFile(lines, path: output.file, command: command, client, session)
         guard watch else { return try file.write(filter) }
         return try file.follow(filter, staying.reconnection(session.console))
@@ -184,6 +198,7 @@ struct MembersCommand: GatewayCommand {
         let states = state.isEmpty ? usual : state.map { $0.lowercased() }
         var query = QueryText([
             "state": states.isEmpty ? nil : states.joined(separator: ","), "name": name,
+            "service": service,
         ])
         for case let (key, value)? in meta.map(TagText.parts) {
             query.append("meta." + key, value)
@@ -345,7 +360,9 @@ struct MemberColumns {
     /// Tags as `key=value` without pingd's own; metadata of another form in base64.
     static func summary(of member: MemberBody) -> String {
         guard case .object(let fields) = member.meta else { return member.metaBase64 }
-        return fields.filter { $0.key != "pingd" }.map { "\($0.key)=\($0.value.plainText)" }
-            .joined(separator: " ")
+        return fields.filter { !TagText.isReserved($0.key) }.map {
+            "\($0.key)=\($0.value.plainText)"
+        }
+        .joined(separator: " ")
     }
 }

@@ -64,7 +64,9 @@ struct InspectionPage {
         return table.rendered(
             members.map { member in
                 // What pingd adds for itself is no tag.
-                let tags = member.tags?.filter { $0.key != "pingd" }.map { "\($0.key)=\($0.value)" }
+                let tags = member.tags?.filter { !TagText.isReserved($0.key) }.map {
+                    "\($0.key)=\($0.value)"
+                }
                 return [
                     Table.Cell(member.name), Table.Cell(member.address ?? ""),
                     Table.Cell(member.state, colour: MemberColumns.colour(of: member.state)),

@@ -3,6 +3,7 @@
 import ArgumentParser
 import GatewayAPI
 import JSONText
+import ServiceRouting
 import Terminal
 import TextForms
 
@@ -178,6 +179,9 @@ extension CommandContext {
 
 /// A tag on the command line: `KEY=VALUE`.
 enum TagText {
+    /// Whether pingd itself sets the tag, so that lists for people leave it out.
+    static func isReserved(_ key: String) -> Bool { key == "pingd" || key == ServiceTag.name }
+
     /// The key ends at the first equals sign, and is not empty.
     static func parts(_ text: String) -> (key: String, value: String)? {
         let parts = text.parts(separatedBy: "=", atMost: 2)

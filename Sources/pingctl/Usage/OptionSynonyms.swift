@@ -99,7 +99,7 @@ enum OptionSynonyms {
     static func isEventType(_ word: String) -> Bool {
         let word = word.prefix { $0 != "," }
         return word.hasPrefix("member") || word.hasSuffix("-event")
-            || ["message", "ping", "pong", "receipt", "gap"].contains(word)
+            || ["message", "ping", "pong", "receipt", "gap", "service-update"].contains(word)
     }
 
     /// Several words are one text, whose quotation marks were forgotten.

@@ -29,6 +29,7 @@ enum ProblemAdvice {
         "misdirected-request": "write an IP address in --url, or start pingd with --http-host",
         "no-lane": "to send it a message, use pingctl send",
         "members-not-known": "try again, or see why with pingctl status",
+        "no-healthy-instance": "see pingctl services",
         "no-live-member": "ask another node with --url",
         "no-round-trip": "try again in a minute",
         "no-upstream": "start pingd there with --upstream",
@@ -47,6 +48,7 @@ enum ProblemAdvice {
         "unknown-member": "see pingctl members",
         "unknown-message": "check the id",
         "unknown-method": "serve it there with pingctl rpc serve",
+        "unknown-service": "see pingctl services",
         "unreachable": "see pingctl doctor",
         "upgrade-not-supported": "ask the application directly",
         "upstream-unreachable": "check the application beside that member",
@@ -71,7 +73,7 @@ enum ProblemAdvice {
     private static let clear: Set = [
         "already-answered", "answer-too-large", "keyring-full", "keys-changed", "member-too-old",
         "members-cut-off", "no-journal", "not-encrypted", "primary-key", "tls-required",
-        "too-many-consumers",
+        "too-many-consumers", "service-not-http",
     ]
     /// Members of a request, and the options that set them.
     private static let options = [

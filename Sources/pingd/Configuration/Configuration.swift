@@ -5,6 +5,7 @@ import GatewayAPI
 import Journal
 import Logging
 import Memberlist
+import ServiceRouting
 import TLS
 
 /// The values of all settings, checked, with the defaults filled in.
@@ -46,6 +47,9 @@ struct Configuration: Sendable {
     var upstreamAuthorities: CertificateFile?
     /// `nil` if the API's own address is that of the applications, too.
     var proxyAddress: ProxyAddress?
+    /// The services, except for what `serviceSettings` adds.
+    var services: ServiceSettings = ServiceSettings()
+    var serviceChecks: [ServiceName: String] = [:]
 
     /// How many messages are kept for `GET /messages`, and how many bytes they may have together.
     var inboxMessages = 10_000
@@ -118,6 +122,7 @@ struct Configuration: Sendable {
                     + "and \(versions.max) (max)"
             )
         }
+        try checkServices()
         let (alone, all) = (metadata(announcing: nil).count, announcedMetadata.count)
         guard all <= TagMetadata.limitBytes else {
             let fits = alone <= TagMetadata.limitBytes
@@ -268,7 +273,12 @@ extension Configuration {
     }
 
     private func metadata(announcing announcement: NodeAdvertisement?) -> [UInt8] {
-        NodeAdvertisement.metadata(tags: tags, announcement, forSerf: serf)
+        NodeAdvertisement.metadata(
+            tags: tags,
+            announcement,
+            services: serviceSettings.initialTag,
+            forSerf: serf
+        )
     }
 }
 

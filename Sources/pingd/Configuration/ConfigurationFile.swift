@@ -109,7 +109,7 @@ extension ConfigurationFile {
             let texts = items.compactMap(\.value)
             guard texts.count == items.count else { return nil }
             return texts.isEmpty && setting.permits ? [""] : texts
-        case .mapping(let tags) where setting.name == "meta":
+        case .mapping(let tags) where ["meta", "service", "service-check"].contains(setting.name):
             let texts = tags.compactMap { tag, value -> String? in
                 guard let name = tag.text, let text = value.value else { return nil }
                 return name + "=" + text
@@ -128,7 +128,7 @@ extension ConfigurationFile {
         let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {
-            case "meta": items.allSatisfy { $0.contains("=") }
+            case "meta", "service-check": items.allSatisfy { $0.contains("=") }
             case "proxy-path": items.allSatisfy { $0.hasPrefix("/") }
             default: true
             }

@@ -72,7 +72,7 @@ extension Configuration {
         guard isObserver else { return nil }
         let ofMembers: [String: Bool] = [
             "join": !node.join.isEmpty, "discover": discover != nil,
-            "ping": pingPong.interval != nil,
+            "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {

@@ -97,7 +97,8 @@ extension Setting {
     static let all: [Setting] = [
         IdentitySettings.settings, HTTPSettings.settings, TLSSettings.settings,
         HTTPLimitSettings.settings,
-        ApplicationSettings.settings, MessageSettings.settings, JournalSettings.settings,
+        ApplicationSettings.settings, ServiceSettingGroup.settings,
+        MessageSettings.settings, JournalSettings.settings,
         ClusterSettingGroup.settings, HistorySettings.settings, ProtocolSettings.settings,
         ObserveSettings.settings, TuningSettings.settings, LogSettings.settings,
     ]

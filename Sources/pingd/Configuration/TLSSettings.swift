@@ -104,7 +104,10 @@ extension Configuration {
                 at: given.origin(of: ["http-tls-key", "http-tls-client-ca"])
             )
         }
-        guard proxy.upstream?.isSecure == true else {
+        guard
+            proxy.upstream?.isSecure == true
+                || services.definitions.contains(where: \.address.isSecure)
+        else {
             guard upstreamAuthorities == nil else {
                 throw StartFailure(
                     SettingError(

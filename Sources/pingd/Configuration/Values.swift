@@ -265,8 +265,6 @@ extension Permission {
 enum TagMetadata {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
-    /// The key of what pingd itself announces in the same object.
-    static let reservedKey = "pingd"
 
     /// Converts `KEY=VALUE` pairs; empty if there are none.
     static func metadata(_ pairs: [String]) throws(SettingError) -> [UInt8] {
@@ -278,7 +276,7 @@ enum TagMetadata {
                 throw SettingError("\(pair.quoted) is not a tag; write KEY=VALUE")
             }
             let (key, value) = (parts[0], parts[1])
-            guard key != reservedKey else {
+            guard !NodeAdvertisement.reservedKeys.contains(key) else {
                 throw SettingError("the tag \(key.quoted) is pingd's own; choose another")
             }
             guard tags.updateValue(value, forKey: key) == nil else {

@@ -37,7 +37,7 @@ extension Daemon {
         let next: Configuration
         do {
             next = try reading.result.get()
-            try check(next.tags, gateway)
+            try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
             try apply(next, to: gateway, insteadOf: current)
         } catch {
@@ -53,13 +53,20 @@ extension Daemon {
         }
         current.keyring = keys.formerKeyring
         if keys.isAdopted == true { refused.subtract(["key", "keyring"]) }
+        let services: ServiceSettings = next.serviceSettings(runningAs: current)
+        // Services that need the room of former tags get it at the second attempt.
+        let isWaiting: Bool = gateway.replaceServices(services) != nil
         // Tags that were changed over HTTP stay, unless the configuration has other tags now.
         let hasTags: Bool? = next.tags == current.tags ? nil : await adopt(next.tags, gateway)
         if hasTags == true { refused.remove("meta") }
+        let hasServices: Bool = !isWaiting || adopt(services, gateway)
+        if !hasServices {
+            refused.formUnion(["service", "service-check", "service-check-interval"])
+        }
         let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }
         logReload(of: applied, wanted: next, current: current, gateway)
-        return keys.isAdopted != false && hasTags != false
+        return keys.isAdopted != false && hasTags != false && hasServices
     }
 
     /// Logs what a reload has changed and what needs a restart, and applies the log level.
@@ -120,9 +127,15 @@ extension Daemon {
         return (live, await adopt(next.keys, node))
     }
 
-    /// Refuses tags that leave no room for what the node announces in the same metadata.
-    private func check(_ tags: [UInt8], _ gateway: Gateway) throws(StartFailure) {
-        guard let reason = gateway.refusal(ofTags: tags) else { return }
+    /// Refuses tags and services that leave no room for each other, or for what the node announces.
+    private func checkRoom(
+        for next: Configuration,
+        insteadOf current: Configuration,
+        _ gateway: Gateway
+    ) throws(StartFailure) {
+        let tags: [UInt8]? = next.tags == current.tags ? nil : next.tags
+        let services: ServiceSettings = next.serviceSettings(runningAs: current)
+        guard let reason = gateway.refusal(ofTags: tags, beside: services) else { return }
         throw .configuration("meta: \(reason)")
     }
 
@@ -174,6 +187,15 @@ extension Daemon {
             logger.error("the tags were not changed", metadata: ["reason": "\(reason)"])
             return false
         }
+    }
+
+    /// Replaces the node's services.
+    ///
+    /// - Returns: `false` if the node refused them.
+    private func adopt(_ services: ServiceSettings, _ gateway: Gateway) -> Bool {
+        guard let reason = gateway.replaceServices(services) else { return true }
+        logger.error("the services were not changed", metadata: ["reason": "\(reason)"])
+        return false
     }
 
     private static func list(_ settings: [Setting]) -> String {

@@ -105,12 +105,22 @@ struct Daemon: Sendable {
         whenListening()
         log(listening: node)
         do {
-            return (node, try Gateway.start(services))
+            return (node, try startGateway(services))
         } catch {
             await leave(node, within: .seconds(1))
             await node.shutdown()
-            throw StartFailure(error)
+            throw error
         }
+    }
+
+    /// Starts the listeners, and the checks of the node's services.
+    private func startGateway(_ services: GatewayServices) throws(StartFailure) -> Gateway {
+        let gateway: Gateway
+        do { gateway = try Gateway.start(services) } catch { throw StartFailure(error) }
+        guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
+            return gateway
+        }
+        throw StartFailure(sentence: "service: \(reason)", exitStatus: .system)
     }
 
     private func log(listening node: Node) {
@@ -249,13 +259,14 @@ struct Daemon: Sendable {
         }
     }
 
-    /// Finishes the calls, leaves the cluster, and closes the API.
+    /// Drains the services, finishes the calls, leaves the cluster, and closes the API.
     ///
     /// Members of the first release cut calls off when they hear that this node has left.
     private func stop(_ node: Node, _ gateway: Gateway) async {
         let end = ContinuousClock.now + Self.requestGrace
         supervisor.stopping("leaving the cluster")
         gateway.announceEnd()
+        await gateway.drainServices()
         await gateway.finishEvents()
         await node.finishCalls(within: max(.zero, end - .now))
         await gateway.handOver()

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import Memberlist
+import ServiceRouting
+
+/// Requests that name a service.
+extension Problem {
+    /// `known` are the names of all services; the sentence names the nearest.
+    static func noSuchService(_ name: String, among known: [String]) -> Problem {
+        let nearest = NearestName.find(name, among: known.sorted())
+        let hint = nearest.map { "; the nearest name is \"\($0)\"" } ?? ""
+        return Problem(
+            .notFound,
+            "unknown-service",
+            "No member has the service \"\(name)\"\(hint)."
+        )
+    }
+
+    /// The sentence has the reason of each instance.
+    static func noHealthyInstance(_ service: Service) -> Problem {
+        let named = service.instances.prefix(Service.namedInstances)
+        let more = service.instances.count - named.count
+        let reasons =
+            named.map { InstanceBody($0).sentence } + (more > 0 ? ["And \(more) more."] : [])
+        let detail =
+            "The service \"\(service.name)\" has no healthy instance; nothing was done. "
+            + reasons.joined(separator: " ")
+        return Problem(.serviceUnavailable, "no-healthy-instance", detail, retry: .afterOneSecond)
+            .with(\.members, named.map(\.member.name))
+    }
+
+    static func notProxied(_ service: ServiceName) -> Problem {
+        let detail =
+            "The service \"\(service)\" does not speak HTTP; connect to an address that GET "
+            + "/services/\(service) lists."
+        return Problem(.conflict, "service-not-http", detail)
+    }
+
+    /// Only other members have the service.
+    static func notOwnService(_ service: Service) -> Problem {
+        let members = service.instances.map(\.member.name)
+        let detail =
+            "This node has no instance of \"\(service.name)\"; ask the node of the instance: "
+            + "\(members.inWords)."
+        return Problem(.notFound, "unknown-service", detail)
+    }
+
+    /// Only a reload can meet this, and logs the sentence.
+    static func serviceNotStarted(_ service: ServiceName) -> Problem {
+        let detail = "The system gives no thread for the service \(service)."
+        return Problem(.serviceUnavailable, "overloaded", detail)
+    }
+}

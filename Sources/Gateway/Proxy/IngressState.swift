@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import Memberlist
+import Messaging
+import ServiceRouting
+
+/// Decides what follows from each event of a relayed request; `ProxyIngress` does it.
+struct IngressState {
+    typealias Caller = @Sendable (CallOrder, @escaping CallListener) -> CallHandle
+    /// The frames with the request's head, and how to call a member.
+    typealias Repetition = (head: [UInt8], call: Caller)
+
+    /// Asks the client for content only when there is room for this many bytes.
+    private static let step = 64 * 1024
+    /// How long a connection with another protocol may be silent.
+    private static let idleUpgrade = Duration.seconds(3_600)
+
+    var member: String
+    let target: ApplicationTarget
+    let heads: ProxyHead
+    let counts: ProxyCounts
+    /// Held until the connection ends, if it is to go over to another protocol.
+    var upgrade: UpgradePlace?
+
+    // A request to a service.
+    var failover: Failover?
+    var repetition: Repetition?
+    /// The number of calls that were given up.
+    var round: Int = 0
+    /// The member that is to get the request in place of `member`.
+    var nextMember: String?
+
+    // The request.
+    /// Whether the client may repeat the request although it may have been carried out.
+    let isIdempotent: Bool
+    var sender = RelaySender(window: ProxyIngress.window)
+    /// Bytes that the client was asked for and has not sent.
+    var wanted = 0
+    /// Whether the member has not said yet that the client should send the body.
+    var waitsForContinue: Bool
+    /// Whether the application has not said yet whether it speaks another protocol.
+    var waitsForUpgrade: Bool
+    /// Whether the next end is that of the request itself, and not of the other protocol's bytes.
+    var awaitsRequestEnd: Bool
+    var hasRequestEnded: Bool
+    /// Whether the application wants no more of the body, which the client still sends.
+    var isRequestDropped = false
+
+    // The response.
+    let responseKind: RelayReader.Kind
+    var reader: RelayReader
+    var flow = FlowCredit()
+    var hasResponseBegun = false
+    /// Whether the connection carries another protocol.
+    var isUpgraded = false
+    /// Whether the response is complete or has failed; later events are ignored.
+    var isOver = false
+
+    /// `nil` until the call has begun.
+    var exchange: CallHandle?
+    var toClient: [StreamedExchange.Action] = []
+    var toMember: [CallHandle.Action] = []
+
+    mutating func start(_ exchange: CallHandle) {
+        self.exchange = exchange
+        if isOver { toMember.append(.cancel(.cancelled)) }
+        if !isOver { send() }
+        consume()
+        requestContent()
+    }
+
+    // MARK: Events of the client
+
+    mutating func receive(_ event: StreamedEvent) {
+        guard !isOver else { return }
+        switch event {
+        case .content(let bytes):
+            wanted -= bytes.count
+            failover?.keep(bytes)
+            if !isRequestDropped { sender.add(bytes) }
+            send()
+            requestContent()
+        case .end(let trailers):
+            guard !awaitsRequestEnd else { return awaitsRequestEnd = false }
+            guard !hasRequestEnded else { return }
+            hasRequestEnded = true
+            failover?.keep(trailers: trailers)
+            guard !isRequestDropped else { return }
+            sender.close(with: RelayWriter.end(trailers))
+            send()
+        case .taken(let count):
+            flow.sent(count)
+            consume()
+        case .overdue where isUpgraded:
+            isOver = true
+            toClient.append(.end(trailers: HeaderFields()))
+            toMember.append(.cancel(.deadline))
+        case .overdue:
+            fail(.proxyTimeout(member, isIdempotent: isIdempotent), .timedOut)
+            toMember.append(.cancel(.deadline))
+        case .left:
+            isOver = true
+            if !isUpgraded { counts.failed.increment() }
+            toMember.append(.cancel(.cancelled))
+        }
+    }
+
+    // MARK: Events of the member
+
+    mutating func receive(_ event: CallEvent) {
+        guard !isOver else { return }
+        switch event {
+        case .reply(let status, let body, let isStreamed):
+            guard status == .ok else {
+                return fail(.proxy(status, member, isIdempotent: isIdempotent), .init(status))
+            }
+            receive(body, isLast: !isStreamed)
+        case .body(let bytes, let isLast):
+            flow.receive(bytes.count)
+            receive(bytes, isLast: isLast)
+        case .taken(let count):
+            sender.taken(count)
+            send()
+            requestContent()
+        case .stopped:
+            isRequestDropped = true
+            sender = RelaySender(window: ProxyIngress.window)
+            requestContent()
+        case .ended(.cancelled) where waitsForUpgrade:
+            // Version 0.1.0 takes the request for a malformed one.
+            fail(.proxyUpgrade(member), .uncertain)
+        case .ended(let failure):
+            fail(.proxy(failure, member, isIdempotent: isIdempotent), .init(failure))
+        }
+    }
+
+    private mutating func receive(_ bytes: [UInt8], isLast: Bool) {
+        do throws(RelayFault) {
+            reader.receive(bytes)
+            while !isOver, let event = try reader.next() { receive(event) }
+            if isLast, !isOver { try reader.finish() }
+        } catch {
+            fail(.proxyBadAnswer(member), .uncertain)
+            toMember.append(.cancel(.failed))
+        }
+        consume()
+    }
+
+    private mutating func receive(_ event: RelayEvent) {
+        switch event {
+        case .proceed:
+            waitsForContinue = false
+            requestContent()
+        case .response(let head): begin(head)
+        case .content(let content):
+            flow.forward(content.count)
+            toClient.append(.write(content))
+        case .end(let trailers):
+            toClient.append(.end(trailers: trailers))
+            end()
+        case .refusal(let refusal):
+            fail(.proxy(refusal, member, isIdempotent: isIdempotent), .init(refusal))
+            end()
+        case .request:
+            break
+        }
+    }
+
+    private mutating func begin(_ head: RelayedResponse) {
+        var (response, length) = heads.response(head, to: target)
+        if failover != nil { response.fields.set(Failover.memberField, ViaName.token(of: member)) }
+        failover?.responded(head.status)
+        hasResponseBegun = true
+        waitsForUpgrade = false
+        guard head.status == .switchingProtocols else {
+            return toClient.append(.begin(response, length: length))
+        }
+        isUpgraded = true
+        toClient.append(.upgrade(response, idle: Self.idleUpgrade))
+        requestContent()
+    }
+
+    /// Ends the call; the application has answered without the rest of the request.
+    private mutating func end() {
+        isOver = true
+        if !hasRequestEnded { toMember.append(.cancel(.cancelled)) }
+    }
+
+    /// Answers with an error; if the response has begun, closes the connection.
+    ///
+    /// A request to a service goes to another instance instead, if `failure` allows it.
+    private mutating func fail(_ problem: Problem, _ failure: AttemptFailure) {
+        isOver = true
+        nextMember = failover?.move(after: failure, problem)
+        guard nextMember == nil else { return }
+        failover?.end(after: failure)
+        refuse(failover?.doubt ?? problem)
+    }
+
+    private mutating func refuse(_ problem: Problem) {
+        counts.failed.increment()
+        toClient.append(hasResponseBegun ? .fail : .respond(problem.response))
+    }
+
+    // MARK: Failover
+
+    /// Leaves an instance that hangs, if the request may be repeated or has not been sent.
+    ///
+    /// Other requests wait on until `isCertain`, because a late response is better than an error.
+    mutating func interrupt(_ attempt: UInt64, isCertain: Bool) {
+        guard !isOver, !hasResponseBegun, failover?.attempt?.number == attempt else { return }
+        let problem = Problem.proxyTimeout(member, isIdempotent: isIdempotent)
+        nextMember = failover?.move(after: .uncertain, problem)
+        isOver = nextMember != nil
+        if !isOver { toMember.append(.withdraw(evenIfSent: isCertain)) }
+    }
+
+    /// Ends the attempt of a request that is over; returns whether another member is to get it.
+    mutating func concludeIfOver() -> Bool {
+        guard isOver, failover != nil else { return false }
+        if let next = nextMember.take() {
+            toMember.append(.cancel(.cancelled))
+            let place = upgrade?.moved(to: next)
+            if upgrade == nil || place != nil {
+                (member, upgrade) = (next, place)
+                return true
+            }
+            refuse(.proxyBusy(next))
+        }
+        failover?.end()
+        failover = nil
+        return false
+    }
+
+    /// Forgets the call that was given up, and queues the body again.
+    mutating func beginNextRound() {
+        round += 1
+        (exchange, isOver, isRequestDropped) = (nil, false, false)
+        (reader, flow) = (RelayReader(responseKind), FlowCredit())
+        sender = RelaySender(window: ProxyIngress.window)
+        guard let body = failover?.body else { return }
+        sender.add(body.content)
+        if let trailers = body.trailers { sender.close(with: RelayWriter.end(trailers)) }
+    }
+
+    // MARK: Flow control
+
+    private mutating func send() {
+        while exchange != nil, let (bytes, isLast) = sender.next() {
+            toMember.append(.write(bytes, isLast: isLast))
+        }
+    }
+
+    /// Asks the client for as much content as there is room for.
+    private mutating func requestContent() {
+        guard !waitsForContinue, !waitsForUpgrade, !hasRequestEnded, !isOver else { return }
+        let room = ProxyIngress.window - wanted - sender.held
+        guard room >= Self.step else { return }
+        wanted += room
+        toClient.append(.want(room))
+    }
+
+    private mutating func consume() {
+        guard exchange != nil, !isOver, let count = flow.consumable() else { return }
+        toMember.append(.consume(count))
+    }
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+import Memberlist
+import Messaging
+import ServiceRouting
+import Synchronization
+
+/// The way of one request through the instances of a service; `ProxyIngress` keeps it.
+struct Failover: Sendable {
+    /// The header with which a client keeps its requests at one instance.
+    static let keyField: String = "Pingd-Key"
+    /// The header of a response that names the member.
+    static let memberField: String = "Pingd-Member"
+
+    private let traffic: ServiceTraffic
+    private let key: Ownership?
+    private let isIdempotent: Bool
+    /// `nil` once the request has ended.
+    private(set) var attempt: ServiceTraffic.Attempt?
+    private var tried: [String] = []
+    /// The body so far; `nil` if it is no longer at hand.
+    private(set) var body: KeptBody? = KeptBody()
+    /// The error of an attempt that may have been carried out.
+    ///
+    /// The client gets it in place of a later error, which could say that nothing was done.
+    private(set) var doubt: Problem?
+
+    init(
+        _ first: ServiceTraffic.Attempt,
+        of traffic: ServiceTraffic,
+        key: Ownership?,
+        isIdempotent: Bool
+    ) {
+        (attempt, self.traffic, self.key, self.isIdempotent) = (first, traffic, key, isIdempotent)
+    }
+
+    func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
+        if let attempt { traffic.watch(attempt, interrupt) }
+    }
+
+    mutating func keep(_ content: [UInt8]) {
+        if body?.add(content) == false { body = nil }
+    }
+
+    mutating func keep(trailers: HeaderFields) { body?.trailers = trailers }
+
+    /// Notes the head of the response, after which the request is never repeated.
+    mutating func responded(_ status: HTTPStatus) {
+        body = nil
+        if let attempt { traffic.responded(attempt, isFailure: 502...504 ~= status.code) }
+    }
+
+    /// Moves the request to another instance; returns its member, or `nil` if the request stays.
+    mutating func move(after failure: AttemptFailure, _ problem: Problem) -> String? {
+        guard let former = attempt, body != nil,
+            let next = traffic.repeated(
+                former.service,
+                key: key,
+                after: failure,
+                at: tried + [former.member],
+                isIdempotent: isIdempotent
+            )
+        else { return nil }
+        end(after: failure)
+        if failure == .uncertain { doubt = problem }
+        tried.append(former.member)
+        attempt = next
+        return next.member
+    }
+
+    /// Ends the present attempt, if that has not happened yet.
+    mutating func end(after failure: AttemptFailure? = nil) {
+        guard let attempt = attempt.take() else { return }
+        traffic.end(attempt, hasFailed: failure != nil && failure != .final)
+    }
+}
+
+/// The body of a request, kept so that another instance can get it.
+struct KeptBody: Sendable {
+    /// Bytes of one body.
+    static let limit: Int = 1 << 20
+    /// Bytes of all bodies of the process.
+    private static let totalLimit: Int = 64 << 20
+    private static let total = Atomic<Int>(0)
+
+    /// The bytes that one body has taken of `total`, until it is released.
+    private final class Share: Sendable {
+        let bytes = Atomic<Int>(0)
+
+        deinit { KeptBody.total.subtract(bytes.load(ordering: .relaxed), ordering: .relaxed) }
+    }
+
+    private(set) var content: [UInt8] = []
+    /// `nil` until the body has ended.
+    var trailers: HeaderFields?
+    private var share: Share?
+
+    /// Returns false if the body has become too large to keep.
+    mutating func add(_ bytes: [UInt8]) -> Bool {
+        guard content.count + bytes.count <= Self.limit else { return false }
+        let share = share ?? Share()
+        self.share = share
+        share.bytes.add(bytes.count, ordering: .relaxed)
+        guard Self.total.add(bytes.count, ordering: .relaxed).newValue <= Self.totalLimit else {
+            return false
+        }
+        if content.isEmpty { content = bytes } else { content += bytes }
+        return true
+    }
+}
+
+/// What the failures of a relayed request say about whether the application has seen it.
+extension AttemptFailure {
+    init(_ failure: CallFailure) {
+        self =
+            switch failure {
+            case .unknownMember, .memberNotAlive, .notCapable, .unreachable: .notReached
+            case .overloaded: .overloaded
+            case .forgotten, .cancelled: .uncertain
+            case .deadline: .timedOut
+            case .tooLarge, .stopped: .final
+            }
+    }
+
+    init(_ status: LaneStatus) {
+        self =
+            switch status {
+            // A node that is about to leave replies `busy`.
+            case .busy, .unknownMethod: .notReached
+            default: .uncertain
+            }
+    }
+
+    init(_ refusal: RelayRefusal) {
+        self =
+            switch refusal.code {
+            case .noUpstream, .unreachable: .notReached
+            case .overloaded: .overloaded
+            case .broken: .uncertain
+            case .timeout: .timedOut
+            case .notAllowed, .invalidRequest: .final
+            }
+    }
+}

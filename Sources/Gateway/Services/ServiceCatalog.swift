@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Memberlist
+import ServiceRouting
+import TextForms
+
+/// One service at one member.
+struct ServiceInstance: Equatable, Sendable {
+    /// The state of the member if it is not alive, and otherwise that of its application.
+    enum Health: String, CaseIterable, Sendable {
+        case healthy, starting, failing, draining, unknown, suspect, dead, left
+
+        init(_ state: ServiceState) {
+            self =
+                switch state {
+                case .healthy: .healthy
+                case .starting: .starting
+                case .failing: .failing
+                case .draining: .draining
+                case .unknown: .unknown
+                }
+        }
+    }
+
+    let member: Member
+    let offer: ServiceOffer
+
+    var health: Health {
+        switch member.state {
+        case .alive: Health(offer.state)
+        case .suspect: .suspect
+        case .dead: .dead
+        case .left: .left
+        }
+    }
+
+    /// Where other machines reach the application; `nil` if only its member does.
+    ///
+    /// The host is an IP address without brackets and zone, or a name. Never connect to it: any
+    /// member can announce any address.
+    var endpoint: (host: String, port: UInt16)? {
+        guard let endpoint = offer.endpoint else { return nil }
+        let own = HostPort(authority: member.address).host.trimmed { $0 == "[" || $0 == "]" }
+        return (endpoint.host ?? own.part(before: "%"), endpoint.port)
+    }
+}
+
+/// The instances of one service, by the bytes of their members' names.
+struct Service: Sendable {
+    let name: ServiceName
+    let instances: [ServiceInstance]
+    let healthy: [ServiceInstance]
+    /// The healthy instances that the proxy can relay to.
+    let candidates: [Balancer.Candidate]
+
+    init(_ name: ServiceName, instances: [ServiceInstance]) {
+        self.name = name
+        self.instances = instances
+        healthy = instances.filter { $0.health == .healthy }
+        candidates = healthy.filter { $0.offer.scheme != .tcp }
+            .map { Balancer.Candidate($0.member.name, since: $0.offer.sinceUnixSeconds) }
+    }
+}
+
+/// The services that the members of one snapshot announce; `Roster` keeps the latest.
+final class ServiceCatalog: Sendable {
+    private struct Reading: Sendable {
+        let metadata: [UInt8]
+        let offers: [ServiceOffer]
+    }
+
+    /// The version of the roster.
+    let version: UInt64
+    /// False while the node has not found its cluster, so that instances may be missing.
+    let isComplete: Bool
+    private let byName: [ServiceName: Service]
+    /// What was read of each member, so that the next catalog parses only changed metadata.
+    private let readings: [String: Reading]
+
+    init(_ roster: RosterSnapshot, after previous: ServiceCatalog? = nil) {
+        var instances: [ServiceName: [ServiceInstance]] = [:]
+        var readings: [String: Reading] = [:]
+        for member in roster.snapshot.members where !member.metadata.isEmpty {
+            let known = previous?.readings[member.name]
+            let offers =
+                known.flatMap { $0.metadata == member.metadata ? $0.offers : nil }
+                ?? member.serviceOffers
+            readings[member.name] = Reading(metadata: member.metadata, offers: offers)
+            for offer in offers {
+                instances[offer.name, default: []]
+                    .append(ServiceInstance(member: member, offer: offer))
+            }
+        }
+        version = roster.snapshot.version
+        isComplete = roster.isComplete
+        byName = Dictionary(
+            uniqueKeysWithValues: instances.map { ($0.key, Service($0.key, instances: $0.value)) }
+        )
+        self.readings = readings
+    }
+
+    /// All services, by name.
+    var services: [Service] { byName.values.sorted { $0.name < $1.name } }
+
+    /// `nil` if no member announces the service.
+    subscript(name: ServiceName) -> Service? { byName[name] }
+
+    /// Finds a service by what a client has written; throws 404 with the nearest name.
+    func service(named text: String) throws(Problem) -> Service {
+        if let service = ServiceName(text).flatMap({ byName[$0] }) { return service }
+        guard isComplete else { throw .membersNotKnown }
+        throw .noSuchService(text, among: byName.keys.map(\.text))
+    }
+}
+
+extension Member {
+    /// The member's instance of a service; `nil` if it has no such service.
+    func instance(of service: ServiceName) -> ServiceInstance? {
+        serviceOffers.first { $0.name == service }.map { ServiceInstance(member: self, offer: $0) }
+    }
+
+    /// The services in the member's tags; empty for metadata of any other form.
+    var serviceOffers: [ServiceOffer] {
+        MemberMetadata(metadata)?.services.map(ServiceTag.offers) ?? []
+    }
+}

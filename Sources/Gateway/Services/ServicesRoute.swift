@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import HTTP1
+import HTTPServer
+import Memberlist
+import ServiceRouting
+
+/// `GET /services` and `GET /services/{name}`: the instances as this node sees them.
+struct ServicesRoute: Sendable {
+    let roster: Roster
+
+    func add(to router: inout Router) {
+        router.on(.get, "/services", for: .read, respond: list)
+        router.on(.get, "/services/{name}", for: .read, respond: single)
+    }
+
+    private func list(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        let services = try roster.services().services.map { ServiceBody($0) }
+        return Response(json: ServicesBody(services: services), capacity: 1_024)
+    }
+
+    private func single(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        let service = try roster.services().service(named: request.parameters["name"] ?? "")
+        return Response(json: ServiceBody(service), capacity: 1_024)
+    }
+}
+
+/// `POST /services/{name}/drain` and `/resume`: takes this node's instance out, and puts it back.
+struct DrainRoute: Sendable {
+    /// The time between two looks at the open requests.
+    private static let pause: Duration = .milliseconds(10)
+
+    let roster: Roster
+    let services: LocalServices
+
+    func add(to router: inout Router) {
+        router.on(.post, "/services/{name}/drain", for: .operate, handle: drain)
+        router.on(.post, "/services/{name}/resume", for: .operate, respond: resume)
+    }
+
+    private func drain(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(30))
+        try request.requireNoMembers(of: "a drain")
+        let service = try service(of: request)
+        service.setDraining(true)
+        let end = ContinuousClock.now + timeout
+        return .task(.node(after: timeout, cancelsWork: true)) { () async throws(Problem) in
+            while service.open > 0, service.isDraining, .now < end, !Task.isCancelled {
+                try? await Task.sleep(for: Self.pause)
+            }
+            return try response(service)
+        }
+    }
+
+    private func resume(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        try request.requireNoMembers(of: "a resume")
+        let service = try service(of: request)
+        guard !roster.readiness.isLeaving else { throw .leaving }
+        service.setDraining(false)
+        return try response(service)
+    }
+
+    private func service(of request: Request) throws(Problem) -> LocalService {
+        let text = request.parameters["name"] ?? ""
+        if let service = ServiceName(text).flatMap({ services[$0] }) { return service }
+        throw .notOwnService(try roster.servicesSoFar.service(named: text))
+    }
+
+    private func response(_ service: LocalService) throws(Problem) -> Response {
+        guard let member = roster.localMember else { throw .nodeStopped }
+        let instance = ServiceInstance(member: member, offer: services.offer(of: service))
+        let name = service.definition.name.text
+        let body = DrainBody(service: name, instance: InstanceBody(instance), open: service.open)
+        return Response(json: body)
+    }
+}

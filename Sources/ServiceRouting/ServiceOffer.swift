@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The name of a service: a DNS label in lower case (RFC 1123 §2.1), such as `api`.
+package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package static let maximumBytes: Int = 63
+
+    package let text: String
+
+    /// Returns `nil` if the text is no DNS label; capitals become small letters, as in DNS.
+    package init?(_ text: some StringProtocol) {
+        let bytes = text.utf8
+        let hyphen = UInt8(ascii: "-")
+        guard (1...Self.maximumBytes).contains(bytes.count), bytes.first != hyphen else {
+            return nil
+        }
+        var last = hyphen
+        var hasCapitals = false
+        for byte in bytes {
+            switch byte {
+            case 0x30...0x39, 0x61...0x7A, hyphen: break
+            case 0x41...0x5A: hasCapitals = true
+            default: return nil
+            }
+            last = byte
+        }
+        guard last != hyphen else { return nil }
+        self.text = hasCapitals ? text.lowercased() : String(text)
+    }
+
+    package var description: String { text }
+
+    package static func < (one: Self, other: Self) -> Bool { one.text < other.text }
+}
+
+/// What a member says of one of its services.
+package struct ServiceOffer: Equatable, Sendable {
+    /// What the application speaks.
+    package enum Scheme: String, Sendable, CaseIterable {
+        case http
+        case https
+        /// Any other protocol: the service is listed, and the proxy does not relay to it.
+        case tcp
+    }
+
+    /// Where other machines reach the application without the proxy.
+    ///
+    /// It is only passed on to clients. A node never connects to the endpoint of another member.
+    package struct Endpoint: Equatable, Sendable {
+        /// An IP address without brackets, or a name; `nil` for the member's own address.
+        package let host: String?
+        package let port: UInt16
+
+        package init(host: String? = nil, port: UInt16) {
+            self.host = host
+            self.port = port
+        }
+    }
+
+    package let name: ServiceName
+    package let scheme: Scheme
+    /// `nil` if only the member reaches the application, as on loopback or a unix socket.
+    package let endpoint: Endpoint?
+    package var state: ServiceState
+    /// When `state` began, in seconds since 1970 by the member's clock.
+    package var sinceUnixSeconds: Int64
+
+    package init(
+        _ name: ServiceName,
+        scheme: Scheme = .http,
+        endpoint: Endpoint? = nil,
+        state: ServiceState,
+        sinceUnixSeconds: Int64
+    ) {
+        self.name = name
+        self.scheme = scheme
+        self.endpoint = endpoint
+        self.state = state
+        self.sinceUnixSeconds = sinceUnixSeconds
+    }
+}
+
+/// What a member knows of the application beside it.
+package enum ServiceState: Equatable, Sendable {
+    /// No check has ended yet.
+    case starting
+    case healthy
+    case failing(CheckFailure)
+    /// The instance was taken out; its open requests may finish.
+    case draining
+    /// A later release has announced a state that this one does not know.
+    case unknown
+}
+
+/// Why the check of a service has failed.
+package enum CheckFailure: Equatable, Sendable {
+    /// No connection could be made.
+    case refused
+    case timeout
+    /// The response has this status, from 100 to 999.
+    case status(Int)
+    /// The connection or the response was broken.
+    case broken
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// The tag in which a member announces its services (docs/services.md#the-tag).
+///
+///     pingd.svc=api:hfit3n1x0a;db:tref3n1x4k:5432
+///
+/// An entry is `NAME:FACTS[:PORT[:HOST]]`. The facts are one letter for the scheme, three for the
+/// state, and six for its time. They have a fixed width, so a change of health always fits into the
+/// metadata. The value has no comma, space or equals sign, with which Serf's tools separate tags.
+package enum ServiceTag {
+    package static let name: String = "pingd.svc"
+    /// Entries that are read of one member; 512 bytes hold no more.
+    package static let maximumServices: Int = 40
+
+    private static let maximumBytes: Int = 512
+    private static let timeDigits: Int = 6
+    /// 2020-01-01T00:00:00Z; six digits in base 36 count the seconds from there to 2088.
+    private static let epoch: Int64 = 1_577_836_800
+    private static let latestTime: Int64 = 36 * 36 * 36 * 36 * 36 * 36 - 1
+    private static let schemes: [(letter: String, scheme: ServiceOffer.Scheme)] = [
+        ("h", .http), ("s", .https), ("t", .tcp),
+    ]
+    private static let states: [(word: String, state: ServiceState)] = [
+        ("new", .starting), ("fit", .healthy), ("out", .draining), ("ref", .failing(.refused)),
+        ("slo", .failing(.timeout)), ("err", .failing(.broken)),
+    ]
+
+    /// The value of the tag; `nil` without services.
+    package static func value(of offers: [ServiceOffer]) -> String? {
+        offers.isEmpty ? nil : offers.map(entry).joined(separator: ";")
+    }
+
+    /// Reads the value of any member's tag.
+    ///
+    /// Malformed entries and repeated names are skipped. So are facts behind the known ones, which
+    /// a later release may add.
+    package static func offers(in value: String) -> [ServiceOffer] {
+        guard value.utf8.count <= maximumBytes else { return [] }
+        var offers: [ServiceOffer] = []
+        for entry in value.parts(separatedBy: ";").prefix(maximumServices) {
+            guard let offer = offer(in: entry), !offers.contains(where: { $0.name == offer.name })
+            else { continue }
+            offers.append(offer)
+        }
+        return offers
+    }
+
+    private static func entry(_ offer: ServiceOffer) -> String {
+        let scheme = schemes.first { $0.scheme == offer.scheme }?.letter ?? "t"
+        let seconds = min(max(offer.sinceUnixSeconds, epoch) - epoch, latestTime)
+        let digits = String(seconds, radix: 36)
+        let time = String(repeating: "0", count: timeDigits - digits.count) + digits
+        var entry = "\(offer.name):\(scheme)\(word(for: offer.state))\(time)"
+        if let endpoint = offer.endpoint { entry += ":\(endpoint.port)" }
+        if let host = offer.endpoint?.host { entry += ":\(host)" }
+        return entry
+    }
+
+    private static func word(for state: ServiceState) -> String {
+        if case .failing(.status(let code)) = state { return "\(min(max(code, 100), 999))" }
+        return states.first { $0.state == state }?.word ?? "unk"
+    }
+
+    private static func offer(in entry: String) -> ServiceOffer? {
+        let parts = entry.parts(separatedBy: ":", atMost: 4)
+        guard parts.count >= 2, let name = ServiceName(parts[0]) else { return nil }
+        let facts = Array(parts[1].utf8)
+        guard facts.count >= 4 + timeDigits,
+            facts.allSatisfy({ 0x30...0x39 ~= $0 || 0x61...0x7A ~= $0 })
+        else { return nil }
+        let text = { (range: Range<Int>) in String(decoding: facts[range], as: UTF8.self) }
+        guard let seconds = Int64(text(4..<4 + timeDigits), radix: 36) else { return nil }
+        var endpoint: ServiceOffer.Endpoint?
+        if parts.count >= 3 {
+            let host = parts.count == 4 ? parts[3] : nil
+            guard let port = HostPort.portNumber(parts[2]), port > 0, host.map(isHost) ?? true
+            else { return nil }
+            endpoint = ServiceOffer.Endpoint(host: host, port: port)
+        }
+        return ServiceOffer(
+            name,
+            scheme: schemes.first { $0.letter == text(0..<1) }?.scheme ?? .tcp,
+            endpoint: endpoint,
+            state: state(for: text(1..<4)),
+            sinceUnixSeconds: epoch + seconds
+        )
+    }
+
+    private static func state(for word: String) -> ServiceState {
+        if let code = Int(word), code >= 100 { return .failing(.status(code)) }
+        return states.first { $0.word == word }?.state ?? .unknown
+    }
+
+    /// Whether the text has only the characters of a name or an IP address.
+    private static func isHost(_ text: String) -> Bool {
+        HostName.isValid(text.parts(separatedBy: ":").joined(separator: "."))
+    }
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import TestSupport
+import Testing
+
+@testable import pingd
+
+/// `--service` and its checks, from the settings to running nodes.
+@Suite(.scoped) struct ServiceSettingTests {
+    @Test(arguments: [
+        (["--service", "my_api=http://a"], #"--service: "my_api" is not the name of a service"#),
+        (["--service", "http://a"], "write it like api=http://127.0.0.1:3000"),
+        (["--service", "a=localhost:80"], "unix:/PATH or tcp://HOST:PORT"),
+        (["--service", "a=tcp://db"], "has no port; write tcp://HOST:PORT"),
+        (["--service", "a=http://a", "--service", "A=http://b"], "the service a is given twice"),
+        (["--service-check", "a=/"], "--service-check: there is no service a"),
+        (["--service", "a=http://a", "--service-check", "a=ok"], #""ok" is not a path"#),
+        (["--service", "a=tcp://a:1", "--service-check", "a=/"], "which has no paths"),
+        (["--service", "a=http://a", "--no-lanes"], "leave out --no-lanes"),
+        (["--service-domain", "a.test"], "works only with --proxy-listen"),
+        (["--meta", "pingd.svc=a"], "is pingd's own"),
+    ])
+    func `a wrong service is refused at the start`(_ arguments: [String], _ words: String) throws {
+        #expect(try Settings.refusal(arguments)?.sentence.contains(words) == true)
+    }
+
+    @Test func `the start says how many bytes are missing`() throws {
+        func arguments(_ count: Int) -> [String] {
+            ["--service", "api=unix:/a", "--meta", "a=" + String(repeating: "x", count: count)]
+        }
+        let refusal = try #require(try Settings.refusal(arguments(466)))
+        #expect(refusal.sentence.contains("need 7 more bytes than the 512"))
+        #expect(try Settings.read(arguments(459)).announcedMetadata.count == 512)
+    }
+
+    private func application() throws -> ScriptedServer {
+        try ScriptedServer { connection, _ in
+            _ = try connection.request()
+            try connection.send("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+        }
+    }
+
+    @Test func `a reload replaces services, and keeps a drain`() throws {
+        let url = try application().url
+        let file = try TemporaryFile("service: {api: '\(url)', old: '\(url)'}")
+        let node = try NodeProcess("n", ["--config", file.path])
+        try eventually { try node.ask("POST /services/api/drain").status == 200 }
+        try "meta: {a: b}\nservice: [api=\(url), new=\(url)]\nservice-check: {api: /ok}"
+            .write(toFile: file.path, atomically: false, encoding: .utf8)
+        node.program.send(signal: SIGHUP)
+        _ = try #require(node.program.errors.wait(for: "changed=service,service-check,meta"))
+        try eventually { try node.ask("GET /services/new/proxy/").status == 200 }
+        #expect(try node.ask("GET /services/api").body.contains("draining"))
+        #expect(try node.ask("GET /services/old").status == 404)
+    }
+
+    @Test func `a GET leaves a node that hangs, before gossip misses it`() throws {
+        let service = ["--service", "api=\(try application().url)", "--probe-interval", "10m"]
+        let front = try NodeProcess("front", service)
+        let back = try NodeProcess("back", service + ["--join", front.address])
+        func member(_ key: Int) throws -> String? {
+            try front.ask("GET /services/api/proxy/", fields: ["Pingd-Key: \(key)"])
+                .fields["pingd-member"]
+        }
+        var key = 0
+        try eventually("a key of back") {
+            key += 1
+            return try member(key) == "back"
+        }
+        back.program.send(signal: SIGSTOP)
+        defer { back.program.send(signal: SIGCONT) }
+        #expect(try member(key) == "front")
+    }
+}
