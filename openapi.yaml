@@ -576,6 +576,8 @@ paths:
             Send to this number of nearest members, instead of `to`. `meta.role=cache` selects
             members by a tag. Only with `application/octet-stream`.
           schema: { type: integer, minimum: 1 }
+        - $ref: '#/components/parameters/ChosenService'
+        - $ref: '#/components/parameters/ChosenTags'
         - name: reliable
           in: query
           description: >-
@@ -600,6 +602,10 @@ paths:
           in: query
           description: How long to keep a durable message. Only with `application/octet-stream`.
           schema: { $ref: '#/components/schemas/SendLifetime' }
+        - name: follow
+          in: query
+          description: As `follow` in a JSON body. Only with `application/octet-stream`.
+          schema: { type: boolean }
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
@@ -832,6 +838,10 @@ paths:
           in: query
           description: How long to keep the durable messages whose line has no `ttl`.
           schema: { $ref: '#/components/schemas/SendLifetime' }
+        - name: follow
+          in: query
+          description: The value of `follow` for the lines that do not have it.
+          schema: { type: boolean }
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         description: >-
@@ -1311,6 +1321,13 @@ paths:
           style: form
           explode: false
           example: [member-join, member-dead]
+        - name: name
+          in: query
+          description: >-
+            Only the user events of this name, and the other events that `types` lists. Repeatable.
+          schema: { type: array, items: { type: string, minLength: 1 } }
+          style: form
+          explode: true
         - name: Last-Event-ID
           in: header
           description: >-
@@ -1444,6 +1461,7 @@ paths:
           style: form
           explode: true
           example: [role=db]
+        - $ref: '#/components/parameters/ChosenService'
         - name: timeout
           in: query
           description: >-
@@ -1701,6 +1719,12 @@ paths:
             Call the nearest member. Use it with `*` instead of the member's name:
             `/rpc/*/get?near=1&meta.role=cache` calls the nearest member with that tag.
           schema: { type: integer, const: 1 }
+        - name: owner
+          in: query
+          description: Call the owner of this key, as in `/owner`. Use it with `*`, and not with `near`.
+          schema: { type: string, minLength: 1 }
+        - $ref: '#/components/parameters/ChosenService'
+        - $ref: '#/components/parameters/ChosenTags'
       requestBody:
         description: At most 1 MiB, of any type.
         content:
@@ -1709,7 +1733,8 @@ paths:
             example: '1 2'
       responses:
         '200':
-          description: The reply, at most 1 MiB.
+          description: >-
+            The reply, at most 1 MiB. If the path has `*`, the header `Pingd-Member` names the member.
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -3048,6 +3073,13 @@ paths:
           description: Any text.
           schema: { type: string, minLength: 1 }
           example: user-42
+        - name: count
+          in: query
+          description: >-
+            Also list this many members in `owners`, for replicas; all candidates if there are fewer.
+          schema: { type: integer, minimum: 1 }
+        - $ref: '#/components/parameters/ChosenService'
+        - $ref: '#/components/parameters/ChosenTags'
       responses:
         '200':
           description: The owner.
@@ -3073,6 +3105,11 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404':
+          description: '`unknown-service`: no member has the service.'
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoLiveMember' }
         default: { $ref: '#/components/responses/Problem' }
@@ -3235,6 +3272,22 @@ components:
       description: The name of the service.
       schema: { $ref: '#/components/schemas/ServiceName' }
       example: api
+    ChosenService:
+      name: service
+      in: query
+      description: >-
+        Choose among the members that have a healthy instance of this service. An unknown service
+        gets 404 `unknown-service`, and one without such an instance 503 `no-healthy-instance`.
+      schema: { type: string, minLength: 1 }
+    ChosenTags:
+      name: meta
+      in: query
+      description: >-
+        Choose among the members with this tag: `meta=role=db`, or `meta.role=db`. If repeated, a
+        member must have all of them.
+      schema: { type: array, items: { type: string, pattern: '^[^=]+=' } }
+      style: form
+      explode: true
     NodeName:
       name: name
       in: path
@@ -3434,8 +3487,9 @@ components:
             retryable: true
     NoLiveMember:
       description: >-
-        `no-live-member`: no member is alive, not even this node. `members-not-known`: the node has
-        not found its cluster yet.
+        `no-live-member`: no member is alive, not even this node, or no candidate has the tags.
+        `no-healthy-instance`: the service has no healthy instance. `members-not-known`: the node
+        has not found its cluster yet.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
@@ -4039,11 +4093,32 @@ components:
             Names of members. Without it, the message goes to every other member that is alive or
             suspect. A single name needs no list: `"to":"node2"`. `"to":{"owner":"user-42"}` is the
             same as `owner`. `"to":{"near":1,"meta":{"role":"cache"}}` selects the nearest members
-            with a tag.
+            with a tag; that object takes `service` too.
         owner:
           type: string
           minLength: 1
           description: Send to the member that owns this key, as in `/owner`, instead of `to`.
+        near:
+          type: integer
+          minimum: 1
+          description: Send to this number of nearest members, instead of `to` or `owner`.
+        service:
+          type: string
+          minLength: 1
+          description: >-
+            Send to the members with a healthy instance of this service, this node included, instead
+            of `to`. With `owner` or `near`, choose among them.
+        meta:
+          type: object
+          additionalProperties: { type: string }
+          description: >-
+            Send to the other members with these tags, instead of `to`. With `owner`, `near` or
+            `service`, choose among the members with these tags.
+        follow:
+          type: boolean
+          description: >-
+            With `durable` and `owner`: if the owner dies or leaves before it has confirmed the
+            message, send it to the next owner. Both may then have it.
         key:
           type: string
           description: 'The payload is `{"key":…,"value":…}`, in Go''s formatting.'
@@ -4954,13 +5029,19 @@ components:
         candidates:
           type: integer
           minimum: 1
-          description: The number of members that are alive or suspect.
+          description: >-
+            The number of members that could own the key: those that are alive or suspect and have
+            the tags; with `service`, the healthy instances among them.
         version:
           type: integer
           format: int64
           minimum: 0
           description: The version of the member list that was used.
         member: { $ref: '#/components/schemas/Member' }
+        owners:
+          type: array
+          description: 'With `count`: the owner, then the members that would follow it.'
+          items: { $ref: '#/components/schemas/Member' }
     KeyRequest:
       type: object
       required: [action]

@@ -191,6 +191,7 @@ package final class Gateway: Sendable {
         for server in servers { await server.shutdown(grace: grace) }
         services.node?.proxy?.stop()
         services.node?.localServices.stop()
+        services.dns?.stop()
         await services.history.save()
     }
 }

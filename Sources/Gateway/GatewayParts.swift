@@ -11,6 +11,8 @@ package struct GatewayParts: Sendable {
     package var calls = CallBroker()
     /// `nil` for a node that relays no requests to an application.
     package var proxy: ProxyService?
+    /// `nil` for a node that answers no DNS queries.
+    package var dns: DNSServer?
     /// Give it to `NodeSettings.metricsFactory` too.
     package var metrics = MetricsRegistry.forNode()
     package var hooks = GatewayHooks()

@@ -73,10 +73,12 @@ package final class GatewayServices: NodeDelegate {
     }
 
     var history: MemberHistory { parts.history }
+    var dns: DNSServer? { parts.dns }
 
     /// Begins the work in the background, now that the API listens.
     func start(on server: Server) {
         self.server.set(server)
+        dns?.serve(roster)
         parts.feed.listen(at: server.boundAddress) { [consumers = node?.consumers] arePings in
             consumers?.wake(isPing: arePings)
         }

@@ -122,7 +122,7 @@ package struct OwnerBody: Decodable, Equatable, Sendable {
     private enum CodingKeys: String, CodingKey {
         case key, owner
         case isSelf = "self"
-        case candidates, version, member
+        case candidates, version, member, owners
     }
 
     package var key: String
@@ -130,11 +130,13 @@ package struct OwnerBody: Decodable, Equatable, Sendable {
     package var owner: String
     /// Whether the owner is the node that answers (`self`).
     package var isSelf: Bool
-    /// How many members are alive or suspect.
+    /// How many members could own the key: the live ones with the service and the tags.
     package var candidates: Int
     /// The version of the member list that decided.
     package var version: UInt64
     package var member: MemberBody
+    /// With `count`: the owner, and those that would follow it, in their order.
+    package var owners: [MemberBody]?
 }
 
 /// The answer to `GET /probes`: the latest probe of each member.

@@ -11,6 +11,8 @@ import DequeModule
 package struct EventLog: Equatable, Sendable {
     private struct Entry: Equatable, Sendable, Sized {
         let types: EventTypes
+        /// The name of a user event.
+        var name: String?
         var content: Content
         let size: Int
     }
@@ -61,10 +63,10 @@ package struct EventLog: Equatable, Sendable {
     private var oldest: UInt64 { first + dropped }
 
     /// Appends an event; every reader gets the bytes of `frame`.
-    package mutating func append(_ type: EventType, frame: [UInt8]) {
+    package mutating func append(_ type: EventType, named name: String? = nil, frame: [UInt8]) {
         // A gap in the log stands for user events that never came, so their readers get it.
         let types = type == .gap ? [EventTypes(.gap), EventTypes(.userEvent)] : EventTypes(type)
-        entries.append(Entry(types: types, content: .frame(frame), size: frame.count))
+        entries.append(Entry(types: types, name: name, content: .frame(frame), size: frame.count))
     }
 
     /// Appends the event of a small message; the first reader renders it.
@@ -97,10 +99,12 @@ package struct EventLog: Equatable, Sendable {
 
     /// Appends the next events of these types to `content`, until that has grown by `room` bytes.
     ///
+    /// Of the events that have a name, only those in `names` are appended, unless it is empty.
     /// `render` returns the frame of a message, given the number of its event.
     package mutating func read(
         from place: inout UInt64,
         _ types: EventTypes,
+        names: Set<String> = [],
         into content: inout [UInt8],
         room: Int,
         render: (InboxPage.Entry, _ id: UInt64) -> [UInt8]
@@ -115,6 +119,7 @@ package struct EventLog: Equatable, Sendable {
             defer { offset += 1 }
             let entry = entries.elements[offset]
             guard !entry.types.isDisjoint(with: types) else { continue }
+            if !names.isEmpty, let name = entry.name, !names.contains(name) { continue }
             switch entry.content {
             case .frame(let frame): content.append(contentsOf: frame)
             case .message(let message):

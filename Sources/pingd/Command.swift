@@ -80,6 +80,7 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var identity: Flags<IdentitySettings>
     @OptionGroup(title: "Cluster") var cluster: Flags<ClusterSettingGroup>
     @OptionGroup(title: "Cluster") var history: Flags<HistorySettings>
+    @OptionGroup(title: "DNS") var dns: Flags<DNSSettings>
     @OptionGroup(title: "Observing") var observe: Flags<ObserveSettings>
     @OptionGroup(title: "Messages") var messages: Flags<MessageSettings>
     @OptionGroup(title: "Journal") var journal: Flags<JournalSettings>
@@ -99,7 +100,7 @@ struct PingdCommand: ParsableCommand {
             identity.texts, cluster.texts, history.texts, gossip.texts, tuning.texts,
             messages.texts, journal.texts, http.texts, tls.texts, limits.texts, proxy.texts,
             services.texts,
-            log.texts, observe.texts,
+            log.texts, observe.texts, dns.texts,
         ]
         .reduce(into: [:]) { all, texts in all.merge(texts) { $1 } }
     }

@@ -135,7 +135,7 @@ struct ShellStep: Equatable {
     /// whoever reads the page needs that long to read on.
     var isPatient: Bool {
         let word = command.split(separator: " ").first { !$0.contains("=") }
-        return ["amtool", "curl", "pingctl", "serf"].contains(word)
+        return ["amtool", "curl", "dig", "pingctl", "serf"].contains(word)
             && !command.hasSuffix("&") && !isInterrupted
     }
 

@@ -55,14 +55,12 @@ import Testing
         let keys = (0..<20_000).map { "user-\($0)" }
         for count in [2, 5, 20] {
             let members = (1...count).map { Member("node\($0)") }
-            let gone = members.map { member in
-                member.name == "node2" ? Member("node2", .dead) : member
-            }
+            let gone = members.filter { $0.name != "node2" }
             var owned: [String: Int] = [:]
             var moved = 0
             for key in keys {
-                let before = Ownership(of: key).owner(in: Self.snapshot(members)).member!.name
-                let after = Ownership(of: key).owner(in: Self.snapshot(gone)).member!.name
+                let before = Ownership(of: key).owners(1, among: members)[0].name
+                let after = Ownership(of: key).owners(1, among: gone)[0].name
                 owned[before, default: 0] += 1
                 if before != after {
                     moved += 1
@@ -78,18 +76,17 @@ import Testing
         }
     }
 
-    @Test func `dead and left members own nothing, suspect ones still do`() {
-        let key = Ownership(of: "user-42")
+    @Test func `dead and left members own nothing, suspect ones still do`() async throws {
         var members = Self.five
-        #expect(key.owner(in: Self.snapshot(members)).member?.name == "node3")
-        members[2] = Member("node3", .suspect)
-        #expect(key.owner(in: Self.snapshot(members)).member?.name == "node3")
-        members[2] = Member("node3", .dead)
-        #expect(key.owner(in: Self.snapshot(members)).member?.name == "node1")
-        members[0] = Member("node1", .left)
-        let (owner, candidates) = key.owner(in: Self.snapshot(members))
-        #expect(owner?.name == "node5" && candidates == 3)
-        #expect(key.owner(in: Self.snapshot([])).member == nil)
+        for (index, state, name, count) in [
+            (2, Member.State.suspect, "node3", 5), (2, .dead, "node1", 4), (0, .left, "node5", 3),
+        ] {
+            members[index] = Member(members[index].name, state)
+            try await served(members) { served in
+                let owner: Owner = try served.ask("GET /owner?key=user-42").decoded()
+                #expect(owner.owner == name && owner.candidates == count)
+            }
+        }
     }
 
     @Test func `the owner is named with its address`() async throws {

@@ -75,13 +75,13 @@ import Testing
         (#"{"text":"x","to":""}"#, "to", "to has an empty name."),
         (
             #"{"text":"x","to":["a",1]}"#, "to",
-            "to must be a name, an array of names, or an object with owner, near or meta, not a "
-                + "number."
+            "to must be a name, an array of names, or an object with owner, near, service or meta, "
+                + "not a number."
         ),
         (
             #"{"text":"x","to":null}"#, "to",
-            "to must be a name, an array of names, or an object with owner, near or meta, not "
-                + "null."
+            "to must be a name, an array of names, or an object with owner, near, service or meta, "
+                + "not null."
         ),
         (
             #"{"text":"x","reliable":"no"}"#, "reliable",

@@ -64,6 +64,23 @@ import Wire
         }
     }
 
+    @Test func `a reader gets only the user events that it names`() async throws {
+        try await run { served, _ in
+            for name in ["deploy", "flush", "a,b", "deploy"] { _ = try Self.send(name, by: served) }
+            served.feed.hear("a message")
+            _ = try Self.send("a,b", by: served)
+            func read(_ query: String, _ count: Int) throws -> [String] {
+                try EventReader(served.address, "/events?after=0&\(query)").next(count).map {
+                    (try? JSONDecoder().decode(UserEventBody.self, from: Data($0.data.utf8)))?.name
+                        ?? $0.type ?? ""
+                }
+            }
+            #expect(try read("name=deploy&name=a,b", 4) == ["deploy", "a,b", "deploy", "a,b"])
+            #expect(try read("name=flush&types=message", 2) == ["flush", "message"])
+            #expect(try served.ask("GET /events?name=").status == 400)
+        }
+    }
+
     @Test func `an event is told here and to the members that have lanes, and no other`()
         async throws
     {

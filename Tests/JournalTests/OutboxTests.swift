@@ -38,6 +38,32 @@ struct OutboxTests {
         return copies.first?.status
     }
 
+    @Test func `a moved message gets the next number, and its choice ends with it`() async throws {
+        let journal = try folder.open()
+        let first = OutboxPost([1], to: ["beta"], as: "m", ttl: .seconds(60), following: "ключ")
+        _ = try await journal.perform(.post([first]))
+        _ = try await post("later", to: "c", in: journal)
+        let waiting = try await journal.perform(.following(after: 0, limit: 10))
+        #expect(
+            waiting == [FollowingMessage(number: 1, id: "m", recipient: "beta", choice: "ключ")]
+        )
+        let move = OutboxMove(waiting[0], to: "c")
+        #expect(try await journal.perform(.move([move, move])).map(\.number) == [3])
+        #expect(try await due("c", in: journal) == ["later", "\u{1}"])
+        #expect(try await journal.perform(.following(after: 0, limit: 10)).map(\.number) == [3])
+        #expect(try await journal.perform(.complete([1, 2, 3], as: .delivered)) == [2, 3])
+        #expect(journal.statistics.outboxBytes == 0)
+        let rows = JournalOperation<Int>.reading { journal throws(StorageFailure) in
+            try journal.connection.rows(
+                "SELECT 1 FROM number WHERE instr(name, ?)",
+                [.name("ключ")]
+            )
+            .count
+        }
+        #expect(try await journal.perform(rows) == 0)
+        await journal.close()
+    }
+
     @Test func `what waits is due after a restart, in order, until it is delivered`() async throws {
         try await folder.once { journal async throws in
             #expect(try await post("a", in: journal) == .waiting(numbers: [1]))

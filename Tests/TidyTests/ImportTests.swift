@@ -25,7 +25,7 @@ import Testing
         ],
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
-        "MulticastDNS": ["TextForms"],
+        "DNS": ["TextForms"],
         "ServiceRouting": ["Determinism", "TextForms"],
         "Counting": [],
         "PrometheusText": ["CoreMetrics"],
@@ -47,6 +47,7 @@ import Testing
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
             "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis", "Inspection",
+            "DNS",
             "ServiceRouting",
         ],
         "Inspection": [
@@ -56,7 +57,7 @@ import Testing
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms", "JSONText", "FoundationEssentials"],
         "pingd": [
-            "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "MulticastDNS", "JSONText",
+            "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
             "ArgumentParser",
             "PrometheusText", "YAMLText", "FoundationEssentials", "Logging", "Reactor", "TLS",
             "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc", "TextForms",
@@ -89,7 +90,7 @@ import Testing
     @Test func `the pure targets read no clock and no chance of the system`() {
         let pure: Set = [
             "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
-            "GatewayAPI", "Simulation", "MulticastDNS", "TextForms", "BoundedCollections",
+            "GatewayAPI", "Simulation", "DNS", "TextForms", "BoundedCollections",
             "ServiceRouting",
         ]
         let sources = [

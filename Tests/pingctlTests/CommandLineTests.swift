@@ -76,8 +76,13 @@ import Testing
         (["keys", "generate", "--bits", "64"], "--bits must be 256, 192 or 128"),
         (["keys", "use", "a", "--force"], "--force needs --all"),
         (["send", "--near", "0", "--text", "x"], "--near must be at least 1"),
-        (["send", "--near", "1", "--to", "a", "--text", "x"], "use either --near and --meta"),
-        (["rpc", "node2", "get", "--near", "1"], "--near and --meta choose the member"),
+        (["send", "--near", "1", "--to", "a", "--text", "x"], "use either --to, or --near"),
+        (["rpc", "node2", "get", "--near", "1"], "--meta choose the member"),
+        (
+            ["send", "--owner", "k", "--follow", "--text", "x"],
+            "--follow works only with --durable"
+        ),
+        (["owner", "k", "--min-members", "0"], "--min-members must be at least 1"),
         (
             ["rpc", "*", "get", "--near", "2"],
             "--near must be 1, because a call goes to one member"

@@ -282,6 +282,40 @@ import Testing
         #expect(server.requests[0].hasPrefix("GET /owner?key=a%20b HTTP/1.1"))
     }
 
+    @Test(arguments: [(true, 5, 0), (false, 5, 1), (true, 6, 75)])
+    func `a job runs only at the owner, and with enough members`(
+        isSelf: Bool,
+        least: Int,
+        status: Int32
+    ) throws {
+        let member = Samples.member("node3").replacing(
+            #""self":false"#,
+            with: #""self":\#(isSelf)"#
+        )
+        let server = try CannedServer(
+            .json(
+                #"{"key":"job","owner":"node3","self":\#(isSelf),"candidates":5,"version":17,"#
+                    + #""member":\#(member)}"#
+            )
+        )
+        let words = ["owner", "job", "--self", "--min-members", "\(least)", "--service", "api"]
+        let outcome = try run(words, server)
+        #expect(outcome.status == status && outcome.output == "")
+        #expect(outcome.errors.contains("only 5 of the 6") == (status == 75))
+        #expect(server.requests[0].hasPrefix("GET /owner?key=job&service=api HTTP/1.1"))
+    }
+
+    @Test func `an owner is chosen among the instances of a service`() throws {
+        let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
+        let choice = ["--owner", "k", "--service", "api", "--meta", "zone=1"]
+        _ = try run(["send", "--durable", "--follow", "--text", "x"] + choice, server)
+        _ = try run(["rpc", "*", "get"] + choice, server)
+        let end = #""follow":true,"to":{"owner":"k","service":"api","meta":{"zone":"1"}}}"#
+        #expect(body(server.requests[0]).hasSuffix(end))
+        let target = "POST /rpc/%2A/get?timeout=10s&owner=k&service=api&meta.zone=1 HTTP/1.1"
+        #expect(server.requests[1].hasPrefix(target))
+    }
+
     @Test func `a message for the nearest members names their number and tags`() throws {
         let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         let words = ["send", "--near", "1", "--meta", "role=a b", "--meta", "zone=1"]

@@ -56,7 +56,8 @@ import Testing
         #expect(
             off == [
                 "advertise", "cidrs-allowed", "data-dir", "disable-tcp-pings-for-node",
-                "discover", "http-host", "http-origin", "http-tls-cert", "http-tls-client-ca",
+                "discover", "dns", "http-host", "http-origin", "http-tls-cert",
+                "http-tls-client-ca",
                 "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",

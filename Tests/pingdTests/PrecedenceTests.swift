@@ -121,6 +121,7 @@ import Testing
             "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
             "observe-tls-server-name": "h", "service": "a=tcp://h:1", "service-check": "a=/ok",
             "service-check-interval": "3s", "service-domain": "h",
+            "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.
         let needed = [

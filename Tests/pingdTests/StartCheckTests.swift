@@ -42,6 +42,16 @@ import Testing
         }
     }
 
+    @Test func `a port of DNS that another program has is found, by the start too`() throws {
+        let datagrams = try DatagramSocket(bindingTo: try loopback())
+        let flags = ["--dns", "\(datagrams.address)", "--bind", "127.0.0.1:0", "--http", ":0"]
+        for outcome in [try check(flags[0], flags[1]), try TestProgram("pingd").run(flags)] {
+            #expect(outcome.status == 78)
+            #expect(outcome.errors.contains("another port (--dns)"), "\(outcome.errors)")
+        }
+        withExtendedLifetime(datagrams) {}
+    }
+
     @Test func `an address that this machine does not have is found`() throws {
         let outcome = try check("--bind", "192.0.2.1:7946")
         #expect(outcome.status == 78)

@@ -66,6 +66,7 @@ class Node:
         self.name = f"node{number}"
         self.port = f"{cluster.switch}p{number}"
         self.socket = cluster.folder / f"{self.name}.sock"
+        self.application = cluster.folder / f"{self.name}.app"
         self.keyring = cluster.folder / f"{self.name}.keys"
         self.log = cluster.folder / f"{self.name}.log"
         self.process: subprocess.Popen[bytes] | None = None
@@ -88,6 +89,7 @@ class Node:
             "--join", ",".join(others), "--keyring", str(self.keyring), "--profile", "local",
             "--gossip-to-the-dead-time", f"{GOSSIP_TO_THE_DEAD_SECONDS}s",
             "--push-pull-interval", "3s", "--inbox-messages", "1000000",
+            "--service", f"api=unix:{self.application}",
             *(["--serf"] if cluster.variant.has_serf else []),
             *(["--data-dir", str(cluster.folder / self.name)] if cluster.variant.has_data else []),
         ]

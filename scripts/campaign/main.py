@@ -23,6 +23,7 @@ from promises import (
     Broadcasts, Calls, ConfirmedBatches, ConfirmedMessages, DurableBatches, DurableMessages, Events,
     Keys, MemberLists, Promise)
 from readers import Handler, StreamReader
+from services import FollowingMessages, ServiceRequests
 
 VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
 # A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
@@ -43,7 +44,7 @@ class Campaign:
         self.promises: list[Promise] = [
             kind(cluster, readers)
             for kind in (ConfirmedMessages, DurableMessages, ConfirmedBatches, DurableBatches,
-                         Broadcasts, Calls)
+                         Broadcasts, Calls, ServiceRequests, FollowingMessages)
         ] + [self.events, self.lists, self.keys]
         self.episodes = self.failures = 0
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: TextForms MulticastDNS
+// modules: TextForms DNS
 // properties: DNSProperties BrokenProperty
 // longest: 1024
 

@@ -279,6 +279,12 @@ def dns():
              + record(host, 28, b"\xfd" + b"\0" * 14 + b"\1"))
     yield head(b"\0\0", 1, 0, 0, 0) + service + b"\0\x0c\0\1"
     yield head(b"\0\0", 1, 0, 0, 0) + service + b"\0\xff\x80\1"
+    options = b"\0\0\x29\x04\xd0\0\0\0\0\0\0"
+    for text, kind in [("api.service.pingd", 1), ("_api._tcp.service.pingd", 33), ("pingd", 6),
+                       ("WEB1.node.pingd", 255), ("0a000002.addr.pingd", 1)]:
+        question = name(text) + kind.to_bytes(2, "big") + b"\0\1"
+        yield head(b"\1\0", 1, 0, 0, 0) + question
+        yield head(b"\1\0", 1, 0, 0, 1) + question + options
     yield head(b"\x84\0", 1, 5, 0, 0) + service + b"\0\x0c\0\1" + found
     yield head(b"\x84\0", 1, 1, 0, 4) + service + b"\0\x0c\0\1" + found
 

@@ -70,7 +70,7 @@ def filter_case(context, case):
         return False
     # Empty lists are written as nothing at all, numbers and null as text: both are valid.
     broken = getattr(case.meta.phase.data, "parameter", None) if case.meta else None
-    if case.path in ("/members", "/sd/prometheus") and broken in ("meta", "name"):
+    if broken == "meta" or broken == "name" and case.path in ("/members", "/sd/prometheus", "/events"):
         if broken == "name" or not query.get("meta"):
             return False
     if broken == "Last-Event-ID" and not (case.headers or {}).get("Last-Event-ID"):
@@ -96,7 +96,8 @@ def filter_case(context, case):
     # A message has one recipient by its key, or some by their names, or by their nearness.
     if case.path == "/send" and is_valid(case):
         places = [part for part in (query, case.body) if isinstance(part, dict)]
-        return not any(len({"to", "owner", "near"} & set(part)) > 1 for part in places)
+        return not any(len({"to", "owner", "near"} & set(part)) > 1
+                       or "to" in part and {"service", "meta"} & set(part) for part in places)
     return True
 
 
@@ -115,8 +116,9 @@ def before_call(context, case, kwargs):
     # Whoever takes calls of any method makes others wait for an answer.
     if case.path == "/rpc/{member}/{method}":
         case.path_parameters["method"] = "echo"
-        # It goes with a star in place of a name.
-        (case.query or {}).pop("near", None)
+        # They go with a star in place of a name.
+        for name in ("near", "owner", "service", "meta"):
+            (case.query or {}).pop(name, None)
     if case.path in ("/rpc/next", "/queries/next") and (case.query or {}).get("wait") == "30s":
         case.query["wait"] = "20ms"
     # For the same reason queries are not answered.
@@ -125,7 +127,7 @@ def before_call(context, case, kwargs):
     # What one answer says is made into another's path without a look at what that allows.
     for name, value in list((case.path_parameters or {}).items()):
         text = urllib.parse.unquote(value) if isinstance(value, str) else ""
-        if any(ord(character) < 0x20 for character in text):
+        if any(ord(character) < 0x20 or character == "\x7f" for character in text):
             case.path_parameters[name] = "nobody"
     if not is_valid(case):
         return
@@ -178,6 +180,9 @@ def before_call(context, case, kwargs):
         # Not changed in place: cases may share a body.
         peer = os.environ["PINGD_PEER"]
         case.body = {**case.body, "timeout": "10s", "addresses": [peer]}
+    # No member has tags that are made up, and a key without an owner gets 503.
+    if case.path == "/owner" or case.path == "/send" and "owner" in case.query:
+        case.query.pop("meta", None)
     # The description has no words for the lines of a batch, which hold what POST /send takes.
     if case.path == "/send/batch":
         text = base64.b64encode(b"." + repr(case.body).encode()[:1000]).decode()
@@ -198,7 +203,11 @@ def before_call(context, case, kwargs):
         return
     keep_one_payload(case.body)
     if "to" in case.body:
-        case.body.pop("owner", None)
+        for name in ("owner", "near", "service", "meta"):
+            case.body.pop(name, None)
+    if "owner" in case.body:
+        for name in ("near", "meta"):
+            case.body.pop(name, None)
     # To JSON Schema 1.0 is an integer; here one is written without a fraction.
     if isinstance(case.body.get("value"), float):
         case.body["value"] = int(case.body["value"])
@@ -227,6 +236,9 @@ def keep_lifetime_with_durable(fields, yes):
         fields.pop("durable", None)
     if fields.get("durable") != yes:
         fields.pop("ttl", None)
+    # Only a durable message for an owner follows its key.
+    if fields.get("durable") != yes or "owner" not in fields:
+        fields.pop("follow", None)
 
 
 @schemathesis.check
@@ -236,5 +248,7 @@ def events_are_as_described(context, response, case):
         return
     wanted = case.query.get("types") or []
     wanted = wanted.split(",") if isinstance(wanted, str) else wanted
+    if case.query.get("name"):
+        wanted = [*wanted, "user-event"]
     found, _ = events.flaws(response.content.decode(), wanted)
     assert not found, "; ".join(found[:5])

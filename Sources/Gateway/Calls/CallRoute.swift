@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import HTTP1
 import HTTPServer
 import Memberlist
 
 /// `POST /rpc/{member}/{method}`: calls a method of a member.
 ///
-/// With `near` or tags in the query, `*` stands for the nearest member that has them.
+/// With a `MemberChoice` in the query, `*` stands for the owner of its key, or else for its nearest
+/// member.
 struct CallRoute: Sendable {
     let access: NodeAccess
     let broker: CallBroker
@@ -38,9 +40,16 @@ struct CallRoute: Sendable {
         }
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let order = CallOrder(member, method, body: request.body, timeout: timeout)
-        return .task(.node(after: timeout, cancelsWork: true)) { () async throws(Problem) in
+        var fields: HeaderFields = [
+            "Content-Type": "application/octet-stream", "Cache-Control": "no-store",
+        ]
+        if request.parameters["member"] == "*" {
+            fields.append(Failover.memberField, ViaName.token(of: member))
+        }
+        return .task(.node(after: timeout, cancelsWork: true)) {
+            [fields] () async throws(Problem) in
             Response(
-                fields: ["Content-Type": "application/octet-stream", "Cache-Control": "no-store"],
+                fields: fields,
                 body: try await reply(to: order)
             )
         }
@@ -67,18 +76,14 @@ struct CallRoute: Sendable {
             }
         }
         guard var choice = try MemberChoice(request.query) else { return name }
-        guard name == "*", choice.count ?? 1 == 1 else {
+        guard name == "*", choice.nearest ?? 1 == 1 else {
             throw .invalidRequest(
                 field: name == "*" ? "near" : "member",
-                reason: "With near or meta, write * for the member: "
+                reason: "With owner, near, service or meta, write * for the member: "
                     + "/rpc/*/METHOD?near=1&meta.role=cache."
             )
         }
-        choice.count = 1
-        let chosen = try choice.members(
-            in: access.roster.complete(),
-            roundTrip: access.node.latestProbes.roundTrip
-        )
-        return chosen.first ?? name
+        choice.nearest = 1
+        return try choice.members(by: access).first ?? name
     }
 }

@@ -25,7 +25,8 @@ const verify = (signal, delay = Math.max(400, 20 * fetchTime)) => {
   if (verifyTimer !== null) return;
   verifyTimer = setTimeout(() => {
     verifyTimer = null;
-    Promise.all([loadMembers(signal), loadStatus(signal)]).catch(error => lose(error));
+    Promise.all([loadMembers(signal), loadStatus(signal), services.load(signal)])
+      .catch(error => lose(error));
   }, delay);
 };
 

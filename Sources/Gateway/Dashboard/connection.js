@@ -57,7 +57,7 @@ const session = async signal => {
   failures = 0;
   show("live");
   await Promise.race([ended, Promise.all([loadStatus(signal), loadPast(signal),
-    loadSamples(signal), poll(signal)])]);
+    loadSamples(signal), services.load(signal), poll(signal)])]);
 };
 
 /* Asks for figures while the page is visible. The stream gives a sign of life only every 15 s. */
@@ -69,7 +69,7 @@ const poll = async signal => {
       await Promise.all([loadReport(signal), loadProbes(signal)]);
       if (round % 5 === 0) {
         await Promise.all([loadStatus(signal), loadSamples(signal), loadMember(),
-          loadConsumers()]);
+          loadConsumers(), services.load(signal)]);
       }
       if (round % 8 === 0) await loadMembers(signal);
       paint();
@@ -123,6 +123,9 @@ const happened = (type, text, id, signal) => {
     if (fetching !== null) changedMeanwhile.push(event);
     apply(event.member);
     changed(event.member.name);
+    verify(signal);
+  } else if (type === "service-update") {
+    log(serviceEvent(event, id));
     verify(signal);
   } else if (type === "user-event") {
     log(userEvent(event, id));

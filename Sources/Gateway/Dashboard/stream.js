@@ -29,6 +29,10 @@ const messageEvent = (type, message) => ({
 const userEvent = (event, id) => ({ topic: "event", kind: "event", at: Date.parse(event.at),
   from: event.from, message: event, key: `event ${id}` });
 
+const serviceEvent = ({ at, service, instance }, id) => ({ topic: "member", kind: "service",
+  at: Date.parse(at), key: `service ${id}`, tone: toneOfHealth(instance.health),
+  summary: `${service} at ${instance.member}: ${instance.health}. ${instance.reason ?? ""}` });
+
 const log = event => {
   events.push(event);
   if (events.length > LIMITS.events) events.shift();
@@ -122,7 +126,7 @@ const lineOf = event => {
     words.append(make("span", { class: "muted" }, `by ${shown(event.message.via, 12)}`));
   }
   return make("li", {}, make("time", { datetime: new Date(event.at).toISOString() },
-    moment(event.at)), make("span", { class: `kind ${tone}` }, label), words);
+    moment(event.at)), make("span", { class: `kind ${event.tone ?? tone}` }, label), words);
 };
 
 /* The text as it came, not the decoded value: its numbers may be larger than a browser's. */

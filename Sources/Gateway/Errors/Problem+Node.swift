@@ -72,6 +72,18 @@ extension Problem {
         retry: .possible
     )
 
+    static let noOwnerWithTags: Problem = Problem(
+        .serviceUnavailable,
+        "no-live-member",
+        "No live member has these tags, so the key has no owner.",
+        retry: .possible
+    )
+
+    static func noInstanceWithTags(_ service: String) -> Problem {
+        let detail = "No healthy instance of \"\(service)\" has these tags; nothing was done."
+        return Problem(.serviceUnavailable, "no-live-member", detail, retry: .possible)
+    }
+
     /// No address of a join could be reached.
     static func joinFailed(_ results: [JoinResultBody]) -> Problem {
         let detail =

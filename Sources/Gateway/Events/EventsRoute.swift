@@ -28,7 +28,7 @@ struct EventsRoute: Sendable {
             ],
             body: EventFrame.opening(at: place, gap)
         )
-        let (feed, types) = (feed, query.types)
+        let (feed, types, names) = (feed, query.types, query.names)
         return .stream(
             head,
             ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in
@@ -36,7 +36,7 @@ struct EventsRoute: Sendable {
                     content += EventFrame.heartbeat(at: place)
                     return .wait
                 }
-                switch feed.read(from: &place, types, into: &content, room: bytes) {
+                switch feed.read(from: &place, types, names: names, into: &content, room: bytes) {
                 case .caughtUp: return .wait
                 case .more: return .more
                 case .lost(let gap):
@@ -53,16 +53,23 @@ struct EventsQuery: Equatable, Sendable {
     /// The number of the last event that the client has seen.
     var after: UInt64?
     var types = EventTypes.all
+    /// The user events that the client wants; empty for all.
+    var names: Set<String> = []
 
     /// A browser that reconnects repeats the first address and adds `Last-Event-ID`, which
     /// therefore has precedence over `after`.
     init(_ query: Query, _ fields: HeaderFields) throws(Problem) {
-        try query.allow("after", "types")
+        try query.allow("after", "types", "name")
         after = try query.sequenceNumber("after")
         // The field is empty from a client that has seen no number yet.
         for text in fields.values(of: "Last-Event-ID") where !text.isEmpty {
             after = try SequenceText.read(text, field: "Last-Event-ID")
         }
+        names = Set(query.all("name"))
+        guard !names.contains("") else {
+            throw .invalidRequest(field: "name", reason: "name is empty; write that of an event.")
+        }
+        if !names.isEmpty { types = EventTypes(.userEvent) }
         let lists = query.all("types")
         guard !lists.isEmpty else { return }
         types = []
@@ -76,6 +83,7 @@ struct EventsQuery: Equatable, Sendable {
             }
             types.insert(EventTypes(type))
         }
+        if !names.isEmpty { types.insert(EventTypes(.userEvent)) }
     }
 }
 

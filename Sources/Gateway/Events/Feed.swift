@@ -35,8 +35,8 @@ package final class Feed: Sendable {
         }
 
         /// Appends an event to the log; `data` is JSON.
-        mutating func append(_ type: EventType, _ data: [UInt8]) {
-            log.append(type, frame: EventFrame.event(type, id: log.next, data: data))
+        mutating func append(_ type: EventType, _ data: [UInt8], named name: String? = nil) {
+            log.append(type, named: name, frame: EventFrame.event(type, id: log.next, data: data))
         }
 
         /// Appends a message to the inbox and the log; without a body, its first reader renders it.
@@ -177,10 +177,10 @@ package final class Feed: Sendable {
     /// Adds an event that is neither about a member nor a message.
     ///
     /// Call this on any thread.
-    func append(_ type: EventType, _ body: some APIBody) {
+    func append(_ type: EventType, _ body: some APIBody, named name: String? = nil) {
         var json = JSONWriter(capacity: 256)
         json.write(body)
-        state.withLock { $0.append(type, json.bytes) }
+        state.withLock { $0.append(type, json.bytes, named: name) }
         eventTopic.wake()
     }
 
@@ -348,11 +348,14 @@ package final class Feed: Sendable {
     func read(
         from place: inout UInt64,
         _ types: EventTypes,
+        names: Set<String> = [],
         into content: inout [UInt8],
         room: Int
     ) -> EventLog.Reading {
         state.withLock { state in
-            state.log.read(from: &place, types, into: &content, room: room) { entry, id in
+            state.log.read(from: &place, types, names: names, into: &content, room: room) {
+                entry,
+                id in
                 let body = MessageBody(entry.message, sequence: entry.sequence)
                 return EventFrame.event(EventType(entry.message), id: id, body)
             }

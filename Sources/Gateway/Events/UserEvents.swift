@@ -26,7 +26,7 @@ extension Feed {
             body.text = String(validating: event.payload, as: UTF8.self)
             body.base64 = Base64.encode(event.payload)
         }
-        append(.userEvent, body)
+        append(.userEvent, body, named: body.name)
     }
 
     /// Adds the events of another member's `EventOutbox`, each once.

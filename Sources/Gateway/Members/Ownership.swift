@@ -33,20 +33,23 @@ struct Ownership {
         return hash ^ hash >> 31
     }
 
-    /// The owner among members that are alive or suspect, and the number of these.
+    /// Returns the candidates with the highest scores, the owner first.
     ///
-    /// Of equal scores the bytewise first name wins.
-    func owner(in snapshot: MemberSnapshot) -> (member: Member?, candidates: Int) {
-        var best: (member: Member, score: UInt64)?
-        var candidates = 0
-        // Members are sorted by name, so a later one must score higher.
-        for member in snapshot.members where member.isPresent {
-            candidates += 1
-            let score = score(member.name)
-            if let found = best, score <= found.score { continue }
-            best = (member, score)
+    /// `candidates` are sorted by name, so that of equal scores the bytewise first name wins.
+    func owners(_ count: Int, among candidates: [Member]) -> [Member] {
+        guard count > 1 else {
+            var best: (member: Member, score: UInt64)?
+            for member in candidates {
+                let score = score(member.name)
+                if let found = best, score <= found.score { continue }
+                best = (member, score)
+            }
+            return best.map { [$0.member] } ?? []
         }
-        return (best?.member, candidates)
+        let scores = candidates.map { score($0.name) }
+        return scores.indices.sorted { scores[$0] > scores[$1] }.prefix(count).map {
+            candidates[$0]
+        }
     }
 }
 
@@ -60,28 +63,53 @@ struct OwnerRoute: Sendable {
     }
 
     private func owner(_ request: Request) throws(Problem) -> Response {
-        try request.query.allow("key")
+        for name in request.query.names
+        where name != "key" && name != "count" && !MemberChoice.selectsCandidates(name) {
+            throw .unknownParameter(name, known: ["key", "count"] + MemberChoice.candidateNames)
+        }
         guard let key = try request.query.single("key"), !key.isEmpty else {
             throw .invalidRequest(
                 field: "key",
                 reason: "The parameter key is missing; write /owner?key=user-42."
             )
         }
+        let count = try Self.count(request.query)
+        let choice = try MemberChoice(candidatesIn: request.query)
         let snapshot = try roster.complete()
-        let (owner, candidates) = Ownership(of: key).owner(in: snapshot)
-        guard let owner else { throw .noLiveMember }
+        let candidates = try choice.candidates(in: snapshot, roster)
+        let owners = Ownership(of: key).owners(count ?? 1, among: candidates)
+        guard let owner = owners.first else { throw choice.noCandidate }
         // An `OwnerBody`, whose member is written like those of the list.
         var json = JSONWriter(capacity: 768)
         json.openObject()
         json.member("key", key)
         json.member("owner", owner.name)
         json.member("self", snapshot.isLocal(owner))
-        json.member("candidates", candidates)
+        json.member("candidates", candidates.count)
         json.member("version", snapshot.version)
         json.key("member")
         let writer = MemberWriter(server)
         writer.write(owner, isSelf: snapshot.isLocal(owner), to: &json)
+        if count != nil {
+            json.key("owners")
+            json.openArray()
+            for member in owners {
+                writer.write(member, isSelf: snapshot.isLocal(member), to: &json)
+            }
+            json.closeArray()
+        }
         json.closeObject()
         return Response(json: json)
+    }
+
+    private static func count(_ query: Query) throws(Problem) -> Int? {
+        guard let text = try query.single("count") else { return nil }
+        guard let count = UInt64(digits: text), count > 0 else {
+            throw .invalidRequest(
+                field: "count",
+                reason: "count must be a number of members, at least 1."
+            )
+        }
+        return Int(clamping: count)
     }
 }

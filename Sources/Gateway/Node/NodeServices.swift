@@ -69,7 +69,7 @@ final class NodeServices: Sendable {
             { parts.calls.readings(CallBroker.callMetrics) },
             { [proxyCounts] in proxyCounts.readings },
             { [eventsAndQueries] in eventsAndQueries.readings },
-            { ClusterObserver.noReadings },
+            { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
         forgetting = ForgetRoute(access: access, history: parts.history)
         own = SelfRoute(

@@ -48,6 +48,7 @@ final class Outbox: Sendable {
     private let sender = OutboxSender()
     private let expiry = Alarm()
     private let waits: OutboxWaits = OutboxWaits()
+    private let follower: KeyFollower
     private let state = Mutex(State())
 
     init(
@@ -60,6 +61,7 @@ final class Outbox: Sendable {
         self.access = access
         self.receipts = receipts
         self.logger = logger
+        follower = KeyFollower(journal, access.roster, receipts, waits)
     }
 
     private static let metrics: [Metric<State>] = [
@@ -82,19 +84,21 @@ final class Outbox: Sendable {
 
     /// The numbers of the outbox and its journal.
     var readings: Readings {
-        state.withLock { Readings(Self.metrics, of: $0) }
+        state.withLock { Readings(Self.metrics, of: $0) } + follower.readings
             + Readings(JournalStatistics.metrics, of: journal.statistics)
     }
 
     /// For a node without a journal.
     static var noReadings: Readings {
-        Readings(metrics, of: nil) + Readings(JournalStatistics.metrics, of: nil)
+        Readings(metrics, of: nil) + KeyFollower.noReadings
+            + Readings(JournalStatistics.metrics, of: nil)
     }
 
     /// Starts with the messages that an earlier process has left.
     func start() {
         Task { await expire() }
         Task { try await deliverToAll() }
+        followKeys()
     }
 
     private func deliverToAll() async throws(JournalError) {
@@ -108,16 +112,12 @@ final class Outbox: Sendable {
     }
 
     /// Stores a message for each recipient until it is delivered or expires.
-    func post(
-        _ payload: [UInt8],
-        to recipients: [String],
-        as id: String,
-        ttl: Duration
-    ) async throws(JournalError) -> OutboxAnswer {
-        let answer = try await journal.perform(.post(payload, to: recipients, as: id, ttl: ttl))
+    func post(_ post: OutboxPost) async throws(JournalError) -> OutboxAnswer {
+        let answer = try await journal.perform(.post([post]))
         if case .waiting = answer {
-            for recipient in recipients { deliver(to: recipient) }
-            expire(in: ttl)
+            for recipient in post.recipients { deliver(to: recipient) }
+            expire(in: post.ttl)
+            if follower.note([post]) { followKeys() }
         }
         return answer
     }
@@ -142,6 +142,7 @@ final class Outbox: Sendable {
             case .waiting(let numbers):
                 for recipient in recipients { deliver(to: recipient) }
                 if let ttl = posts.lazy.map(\.ttl).min() { expire(in: ttl) }
+                if follower.note(posts) { followKeys() }
                 if isFollowed, let first = numbers.first {
                     let time = deadline - MonotonicClock.now
                     if let statuses = await waits.statuses(ofBatchAt: first, within: time) {
@@ -199,12 +200,15 @@ final class Outbox: Sendable {
 
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
     func membersChanged() {
+        followKeys()
         guard state.withLock({ !$0.absent.isEmpty }) else { return }
         sender.membersChanged { [self] in
             let absent = state.withLock { $0.absent }
             for name in absent where access.roster.isPresent(name) { deliver(to: name) }
         }
     }
+
+    private func followKeys() { follower.check { [self] in deliver(to: $0) } }
 
     // MARK: One recipient
 

@@ -19,6 +19,8 @@ final class OutboxWaits: Sendable {
         /// The requests, by the first number of their batch.
         var waiters: WaiterTable<UInt64, Void> = WaiterTable()
         var isEnding: Bool = false
+        /// The first numbers of copies that have got another one, by that.
+        var firstNumbers: [UInt64: UInt64] = [:]
 
         /// Finds the batch that has a number, by binary search.
         func index(of number: UInt64) -> Int? {
@@ -46,11 +48,20 @@ final class OutboxWaits: Sendable {
         state.withLock { $0.batches.append(batch) }
     }
 
+    /// Notes that a copy has another number; call it on the journal's thread.
+    func renumber(_ former: UInt64, to number: UInt64) {
+        state.withLock { state in
+            let first = state.firstNumbers.removeValue(forKey: former) ?? former
+            if state.index(of: first) != nil { state.firstNumbers[number] = first }
+        }
+    }
+
     /// Notes that copies wait no more.
     func complete(_ numbers: [UInt64], as status: OutboxStatus) {
         state.withLock { state in
-            guard !state.batches.isEmpty else { return }
-            for number in numbers {
+            guard !state.batches.isEmpty else { return state.firstNumbers = [:] }
+            for latest in numbers {
+                let number = state.firstNumbers.removeValue(forKey: latest) ?? latest
                 guard let index = state.index(of: number) else { continue }
                 let first = state.batches[index].numbers.lowerBound
                 state.batches[index].statuses[Int(number - first)] = status

@@ -32,25 +32,25 @@ final class QueryAsker: Sendable {
         guard underWay.add(1, ordering: .relaxed).newValue <= Self.limit else {
             throw .tooManyQueries(limit: Self.limit)
         }
-        let members = try order.members(in: access.roster.complete())
-        if !access.node.speaksSerf {
-            await call(members, order, answers)
+        let members = try order.members(in: access.roster)
+        if access.node.speaksSerf, let question = order.question(for: members) {
+            try await gossip(question, answers)
         } else {
-            try await gossip(order, answers)
+            await call(members, order, answers)
         }
     }
 
     // MARK: Serf
 
     private func gossip(
-        _ order: QueryOrder,
+        _ question: Question,
         _ answers: some QueryAnswers
     ) async throws(Problem) {
         let start = ContinuousClock.now
         let replies: AsyncStream<SerfReply>
-        switch await access.node.ask(order.question) {
+        switch await access.node.ask(question) {
         case nil: throw .nodeStopped
-        case .failure(let refusal)?: throw .serf(refusal, payloadBytes: order.payload.count)
+        case .failure(let refusal)?: throw .serf(refusal, payloadBytes: question.payload.count)
         case .success(let stream)?: replies = stream
         }
         answers.begin()

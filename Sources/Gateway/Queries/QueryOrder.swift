@@ -14,8 +14,7 @@ struct QueryOrder: Sendable {
     let payload: [UInt8]
     /// The members to ask, each once; empty for all.
     private(set) var recipients: [String] = []
-    private var tags: [(name: String, value: String)] = []
-    private var filter = MemberFilter.all
+    private let choice: MemberChoice
     /// Over how many further members each answer of a Serf member also comes.
     private var relays: UInt8 = 0
     /// `nil` for the usual time.
@@ -25,6 +24,7 @@ struct QueryOrder: Sendable {
     init(_ request: Request) throws(Problem) {
         name = try EventName.read(request)
         payload = request.body
+        choice = try MemberChoice(candidatesIn: request.query)
         var seen: Set<MemberName> = []
         for pair in request.query.pairs {
             switch pair.name {
@@ -35,12 +35,10 @@ struct QueryOrder: Sendable {
                 }
                 if seen.insert(MemberName(pair.value)).inserted { recipients.append(pair.value) }
             default:
-                guard let tag = try MemberFilter.tag(in: pair) else {
-                    let known = ["to", MemberFilter.tagName, "timeout", "relay"]
+                guard MemberChoice.selectsCandidates(pair.name) else {
+                    let known = ["to"] + MemberChoice.candidateNames + ["timeout", "relay"]
                     throw .unknownParameter(pair.name, known: known)
                 }
-                filter.require(tag: tag.name, tag.value)
-                tags.append(tag)
             }
         }
         if let text = try request.query.single("timeout") {
@@ -57,11 +55,13 @@ struct QueryOrder: Sendable {
         }
     }
 
-    /// Finds the members to ask over lanes, this node included.
+    /// Finds the members to ask, this node included.
     ///
-    /// A recipient that is named counts even if it has no lanes. Throws if there is no such member,
-    /// or if it is not alive.
-    func members(in snapshot: MemberSnapshot) throws(Problem) -> [String] {
+    /// A member that is named or has the service counts even if it has no lanes. Throws if a named
+    /// one does not exist, or is not alive.
+    func members(in roster: Roster) throws(Problem) -> [String] {
+        let snapshot = try roster.complete()
+        let candidates = try choice.candidates(in: snapshot, roster)
         guard recipients.isEmpty else {
             let members = recipients.compactMap { snapshot.member(named: $0) }
             guard members.count == recipients.count else {
@@ -70,19 +70,24 @@ struct QueryOrder: Sendable {
             guard members.allSatisfy(\.isAddressable) else {
                 throw .membersNotAlive(members.filter { !$0.isAddressable }.map(\.name))
             }
-            return members.filter(filter.includes).map(\.name)
+            let chosen = Set(candidates.map { MemberName($0.name) })
+            return members.map(\.name).filter { chosen.contains(MemberName($0)) }
         }
-        return snapshot.members.filter { member in
-            member.isPresent && (member.hasLanes || snapshot.isLocal(member))
-                && filter.includes(member)
-        }.map(\.name)
+        return candidates.filter { $0.hasLanes || snapshot.isLocal($0) || choice.service != nil }
+            .map(\.name)
     }
 
     /// The same query for a Serf cluster, whose members apply the filters themselves.
-    var question: Question {
+    ///
+    /// They know no services, so the `members` that have one are named.
+    ///
+    /// - Returns: `nil` if no member is to be asked.
+    func question(for members: [String]) -> Question? {
+        guard choice.service == nil || !members.isEmpty else { return nil }
         var question = Question(MemberName(name), payload: payload)
-        if !recipients.isEmpty { question.filters = [.names(recipients.map { MemberName($0) })] }
-        question.filters += tags.map { .tag($0.name, is: $0.value) }
+        let names = choice.service == nil ? recipients : members
+        if !names.isEmpty { question.filters = [.names(names.map { MemberName($0) })] }
+        question.filters += choice.tags.map { .tag($0.name, is: $0.value) }
         question.relayFactor = relays
         question.timeout = timeout
         return question

@@ -94,54 +94,50 @@ struct BodyReader {
         return numbers
     }
 
-    /// Reads a string that has a character at least.
-    mutating func filledString(_ field: String) throws(Problem) -> String {
-        let text = try string(field)
-        guard !text.isEmpty else {
-            throw .invalidRequest(field: field, reason: "\(field) is empty; write a key.")
-        }
-        return text
-    }
-
-    /// Reads a name, a non-empty array of names, `{"owner":"key"}`, or a `MemberChoice`.
+    /// Reads a name, a non-empty array of names, or a `MemberChoice`.
     mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
         guard try kind() == .object else {
             let names = try strings(
                 field,
-                of: "a name, an array of names, or an object with owner, near or meta",
+                of: "a name, an array of names, or an object with owner, near, service or meta",
                 ifEmpty: "leave it out to reach every other member."
             )
             return .members(.named(names))
         }
         try take { reader throws(JSONError) in try reader.enterObject() }
-        var key: String?
         var choice: MemberChoice?
         while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
-            switch name {
-            case "owner": key = try string(name)
-            case "near":
-                choice = choice ?? MemberChoice()
-                try choice?.setCount(try unsigned(name))
-            case "meta":
-                choice = choice ?? MemberChoice()
-                for (tag, value) in try tags(name) { choice?.tags.require(tag: tag, value) }
-            default:
+            guard try read(name, into: &choice) else {
                 throw .invalidRequest(
                     field: field,
-                    reason: "Unknown field \"\(name)\" in \(field); use owner, near or meta."
+                    reason: "Unknown field \"\(name)\" in \(field); use owner, near, service or "
+                        + "meta."
                 )
             }
         }
-        if let choice, key == nil { return .chosen(choice) }
-        guard let key, !key.isEmpty, choice == nil else {
+        guard let choice else {
             throw .invalidRequest(
                 field: field,
-                reason: choice == nil
-                    ? "\(field) has no key; write {\"owner\":\"user-42\"}."
-                    : "owner cannot be combined with near and meta."
+                reason: "\(field) has no key; write {\"owner\":\"user-42\"}."
             )
         }
-        return .owner(of: key)
+        return .chosen(choice)
+    }
+
+    /// Reads the value of a member that chooses members; false for any other name.
+    mutating func read(_ name: String, into choice: inout MemberChoice?) throws(Problem) -> Bool {
+        guard name == "owner" || name == "near" || name == "service" || name == "meta" else {
+            return false
+        }
+        var next = choice.take() ?? MemberChoice()
+        switch name {
+        case "owner": try next.setKey(try string(name))
+        case "near": try next.setNearest(try unsigned(name))
+        case "service": try next.setService(try string(name))
+        default: for (tag, value) in try tags(name) { next.require(tag: tag, value) }
+        }
+        choice = next
+        return true
     }
 
     /// Reads an object whose values are strings.

@@ -16,6 +16,7 @@ struct BatchRequest: Sendable {
         let recipients: SendRecipients
         let reliable: Bool
         let ttl: Duration?
+        let followedChoice: String?
     }
 
     /// Members that are compared to find the owners and the nearest members of all lines.
@@ -28,7 +29,7 @@ struct BatchRequest: Sendable {
 
     init(_ request: Request) throws(Problem) {
         try Self.checkType(of: request)
-        try request.query.allow("wait", "timeout", "durable", "ttl")
+        try request.query.allow("wait", "timeout", "durable", "ttl", "follow")
         let shared = try SendRequest(optionsIn: request.query)
         (wait, timeout, durable) = (shared.wait, shared.timeout, shared.durable)
         var isDurabilityKnown = !request.query.all("durable").isEmpty
@@ -51,7 +52,8 @@ struct BatchRequest: Sendable {
                         payload: message.payload,
                         recipients: message.recipients,
                         reliable: message.reliable,
-                        ttl: message.ttl
+                        ttl: message.ttl,
+                        followedChoice: message.followedChoice
                     )
                 )
             } catch {
@@ -102,7 +104,7 @@ struct BatchRequest: Sendable {
         for line in lines {
             do throws(Problem) {
                 let members: Recipients
-                if let previous, line.recipients.isSameChoice(as: previous.named) {
+                if let previous, line.recipients == previous.named {
                     members = previous.members
                 } else {
                     members = try line.recipients.members(by: access)
@@ -124,13 +126,4 @@ struct BatchRequest: Sendable {
 extension SendRecipients {
     /// Whether every member is compared to find the recipients.
     fileprivate var isLookedUp: Bool { if case .members = self { false } else { true } }
-
-    /// Whether both are looked up with the same result; keys are compared by their bytes.
-    fileprivate func isSameChoice(as other: SendRecipients) -> Bool {
-        switch (self, other) {
-        case (.owner(let ours), .owner(let theirs)): ours.utf8.elementsEqual(theirs.utf8)
-        case (.chosen(let ours), .chosen(let theirs)): ours == theirs
-        default: false
-        }
-    }
 }

@@ -103,7 +103,8 @@ struct BatchRoute: Sendable {
                     line.payload,
                     to: names,
                     as: MessageID.ofLine(line.number, inBatch: id),
-                    ttl: line.ttl ?? Outbox.lifetime
+                    ttl: line.ttl ?? Outbox.lifetime,
+                    following: line.followedChoice
                 )
             )
         }

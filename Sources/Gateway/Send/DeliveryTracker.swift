@@ -4,6 +4,7 @@ import Counting
 import DequeModule
 import Determinism
 import GatewayAPI
+import Journal
 import Memberlist
 import Messaging
 import Reactor
@@ -76,6 +77,11 @@ final class DeliveryTracker: Sendable {
         update(id, index, copy)
     }
 
+    /// Notes that the only copy of a durable message waits for another recipient.
+    func readdress(_ id: String, to recipient: String) {
+        state.withLock { $0.messages.readdress(id, to: recipient) }
+    }
+
     private func publish(_ id: String, _ copy: SentCopy) {
         let now = Timestamp.rfc3339(unixMilliseconds: WallClock.milliseconds)
         feed.append(.receipt, ReceiptBody(at: now, id: id, result: copy.body))
@@ -131,6 +137,15 @@ struct SentMessageCache: Sendable {
 
     /// Removes a message; its entry in `order` is skipped later.
     mutating func remove(_ id: String) { messages[id] = nil }
+
+    mutating func readdress(_ id: String, to recipient: String) {
+        guard case .durable(.waiting, _, let bytes, let time)? = messages[id]?.copies.first else {
+            return
+        }
+        messages[id]?.copies = [
+            .durable(.waiting, recipient: recipient, bytes: bytes, milliseconds: time)
+        ]
+    }
 
     /// Notes the new status of one copy.
     ///

@@ -10,7 +10,7 @@ import Messaging
 struct SendRequest {
     private static let timeouts = Duration.milliseconds(1) ... .seconds(60)
     private static let lifetimes = Duration.seconds(1) ... .seconds(7 * 24 * 3_600)
-    private static let options = ["reliable", "timeout", "wait", "durable", "ttl"]
+    private static let options = ["reliable", "timeout", "wait", "durable", "ttl", "follow"]
 
     private(set) var payload: [UInt8] = []
     private(set) var recipients = SendRecipients.members(.everyoneElse)
@@ -22,6 +22,8 @@ struct SendRequest {
     private(set) var durable = false
     /// How long the outbox keeps the message, if the client says so.
     private(set) var ttl: Duration?
+    /// Whether a durable message goes to the next owner of its key, if the owner dies or leaves.
+    private(set) var follows: Bool = false
 
     init(_ request: Request) throws(Problem) {
         switch try BodyType(request) {
@@ -53,16 +55,14 @@ struct SendRequest {
         var reader = try BodyReader(body)
         var fields = PayloadFields()
         var isAddressed = false
+        var choice: MemberChoice?
         while let name = try reader.nextName() {
-            if name == "to" || name == "owner" {
-                guard !isAddressed else { throw Self.isAddressedTwice }
-                isAddressed = true
-                recipients =
-                    name == "to"
-                    ? try reader.recipients(name) : .owner(of: try reader.filledString(name))
+            if name == "to" {
+                (recipients, isAddressed) = (try reader.recipients(name), true)
                 continue
             }
             if try fields.read(name, from: &reader) { continue }
+            if try reader.read(name, into: &choice) { continue }
             let isOption = try readOption(
                 name,
                 bool: { () throws(Problem) in try reader.bool(name) },
@@ -71,11 +71,16 @@ struct SendRequest {
             guard isOption else {
                 throw .unknownField(
                     name,
-                    known: ["to", "owner"] + Self.options + PayloadFields.names,
+                    known: ["to", "owner", "near", "service", "meta"] + Self.options
+                        + PayloadFields.names,
                     otherwise: "the recipients go into to, and the content into text, json, "
                         + "base64, or key with value."
                 )
             }
+        }
+        if let choice {
+            guard !isAddressed else { throw Self.isAddressedTwice(choice) }
+            recipients = .chosen(choice)
         }
         payload = try fields.payload
         try check()
@@ -83,7 +88,7 @@ struct SendRequest {
 
     private init(_ query: Query, payload: [UInt8]) throws(Problem) {
         self.payload = payload
-        let known = ["to", "owner"] + Self.options
+        let known = ["to"] + Self.options
         for name in query.names where !known.contains(name) {
             guard MemberChoice.isParameter(name) else {
                 throw .unknownParameter(name, known: known + MemberChoice.names)
@@ -115,28 +120,25 @@ struct SendRequest {
         guard !names.contains("") else {
             throw .invalidRequest(field: "to", reason: "to has an empty name.")
         }
-        let key = try query.single("owner")
-        if let choice = try MemberChoice(query) {
-            guard names.isEmpty, key == nil else {
-                throw .invalidRequest(
-                    field: key == nil ? "to" : "owner",
-                    reason: "near and meta already choose the recipients; leave out to and owner."
-                )
-            }
-            return .chosen(choice)
+        guard let choice = try MemberChoice(query) else {
+            return .members(names.isEmpty ? .everyoneElse : .named(names))
         }
-        guard let key else { return .members(names.isEmpty ? .everyoneElse : .named(names)) }
-        guard names.isEmpty else { throw Self.isAddressedTwice }
-        guard !key.isEmpty else {
-            throw .invalidRequest(field: "owner", reason: "owner is empty; write a key.")
-        }
-        return .owner(of: key)
+        guard names.isEmpty else { throw isAddressedTwice(choice) }
+        return .chosen(choice)
     }
 
-    private static let isAddressedTwice = Problem.invalidRequest(
-        field: "owner",
-        reason: "owner and to cannot be combined; use one of them."
-    )
+    private static func isAddressedTwice(_ choice: MemberChoice) -> Problem {
+        guard choice.key == nil else {
+            return .invalidRequest(
+                field: "owner",
+                reason: "owner and to cannot be combined; use one of them."
+            )
+        }
+        return .invalidRequest(
+            field: "to",
+            reason: "near, service and meta already choose the recipients; leave out to."
+        )
+    }
 
     /// Reads the value of an option, by the closure for its type; false if there is no such option.
     private mutating func readOption(
@@ -153,6 +155,7 @@ struct SendRequest {
                 throw .invalidRequest(field: "wait", reason: "wait must be sent or delivered.")
             }
         case "durable": durable = try bool()
+        case "follow": follows = try bool()
         case "ttl": ttl = try .read(try text(), field: "ttl", in: Self.lifetimes, example: "1h")
         default: return false
         }
@@ -185,6 +188,7 @@ struct SendRequest {
                 reason: "ttl works only for durable messages; add durable: true."
             )
         }
+        if follows { try checkFollowing() }
         if !reliable, wait == .delivered {
             throw .invalidRequest(
                 field: "wait",
@@ -201,8 +205,30 @@ struct SendRequest {
         }
     }
 
-    /// Returns the order for the node; the owner of a key and the nearest members are looked up
-    /// now.
+    private func checkFollowing() throws(Problem) {
+        guard durable, case .chosen(let choice) = recipients, choice.key != nil else {
+            throw .invalidRequest(
+                field: "follow",
+                reason: "follow works only for a durable message to the owner of a key; add "
+                    + (durable ? "owner." : "durable: true.")
+            )
+        }
+        guard choice.stored.utf8.count <= KeyFollower.choiceBytes else {
+            throw .invalidRequest(
+                field: "follow",
+                reason: "With follow, the key, the service and the tags may have "
+                    + "\(KeyFollower.choiceBytes) bytes together; use a shorter key."
+            )
+        }
+    }
+
+    /// The stored choice of the owner, if the message follows its key.
+    var followedChoice: String? {
+        guard follows, case .chosen(let choice) = recipients else { return nil }
+        return choice.stored
+    }
+
+    /// Returns the order for the node; chosen members are looked up now.
     func order(by access: NodeAccess) throws(Problem) -> SendOrder {
         let members = try recipients.members(by: access)
         var order = SendOrder(to: members, payload: payload, reliable: reliable, timeout: timeout)
@@ -214,28 +240,16 @@ struct SendRequest {
 /// The recipients that a request to `POST /send` names.
 enum SendRecipients: Equatable {
     case members(Recipients)
-    /// The member that owns the key when the message is sent.
-    case owner(of: String)
-    /// The members that have the tags and are near enough when the message is sent.
+    /// The members that the choice has when the message is sent.
     case chosen(MemberChoice)
 
-    /// Looks up the owner of a key and the nearest members.
+    /// Looks up the chosen members.
     func members(by access: NodeAccess) throws(Problem) -> Recipients {
         switch self {
         case .members(let recipients):
             if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
             return recipients
-        case .owner(let key):
-            let roster = try access.roster.complete()
-            guard let owner = Ownership(of: key).owner(in: roster).member else {
-                throw .noLiveMember
-            }
-            return .named([owner.name])
-        case .chosen(let choice):
-            let roster = try access.roster.complete()
-            return .named(
-                try choice.members(in: roster, roundTrip: access.node.latestProbes.roundTrip)
-            )
+        case .chosen(let choice): return .named(try choice.members(by: access))
         }
     }
 }

@@ -154,7 +154,7 @@ extension SendRoute {
         }
         let recipients = order.recipients.durableNames(in: access.roster.soFar.snapshot)
         let (ttl, wait, timeout) = (message.ttl ?? Outbox.lifetime, message.wait, order.timeout)
-        let deadline = Deadline.journal(after: timeout)
+        let (deadline, choice) = (Deadline.journal(after: timeout), message.followedChoice)
         return try keys.once(request, within: deadline.time) {
             .task(deadline) { () async throws(Problem) in
                 if let unknown = try await outbox.unknownMembers(among: recipients) {
@@ -173,7 +173,7 @@ extension SendRoute {
                         )
                     }
                 )
-                try await post(sent, order.payload, ttl, outbox)
+                try await post(sent, order.payload, ttl, following: choice, outbox)
                 guard wait != nil else { return sent.answer }
                 await receipts.wait(for: sent.id, atMost: timeout)
                 return (receipts[sent.id] ?? sent).answer
@@ -186,6 +186,7 @@ extension SendRoute {
         _ message: SentMessage,
         _ payload: [UInt8],
         _ ttl: Duration,
+        following choice: String?,
         _ outbox: Outbox
     ) async throws(Problem) {
         // Added before it is posted, so that no delivery can come before it.
@@ -193,7 +194,9 @@ extension SendRoute {
         do throws(Problem) {
             let recipients = message.copies.map(\.recipient)
             let answer = try await Problem.fromJournal { () async throws(JournalError) in
-                try await outbox.post(payload, to: recipients, as: message.id, ttl: ttl)
+                try await outbox.post(
+                    OutboxPost(payload, to: recipients, as: message.id, ttl: ttl, following: choice)
+                )
             }
             if case .full(let messages, let bytes) = answer {
                 throw .outboxFull(messages: messages, bytes: bytes)

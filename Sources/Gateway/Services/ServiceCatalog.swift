@@ -40,8 +40,7 @@ struct ServiceInstance: Equatable, Sendable {
     /// member can announce any address.
     var endpoint: (host: String, port: UInt16)? {
         guard let endpoint = offer.endpoint else { return nil }
-        let own = HostPort(authority: member.address).host.trimmed { $0 == "[" || $0 == "]" }
-        return (endpoint.host ?? own.part(before: "%"), endpoint.port)
+        return (endpoint.host ?? member.host, endpoint.port)
     }
 }
 
@@ -117,6 +116,11 @@ extension Member {
     /// The member's instance of a service; `nil` if it has no such service.
     func instance(of service: ServiceName) -> ServiceInstance? {
         serviceOffers.first { $0.name == service }.map { ServiceInstance(member: self, offer: $0) }
+    }
+
+    /// The IP address without brackets and zone.
+    var host: String {
+        HostPort(authority: address).host.trimmed { $0 == "[" || $0 == "]" }.part(before: "%")
     }
 
     /// The services in the member's tags; empty for metadata of any other form.

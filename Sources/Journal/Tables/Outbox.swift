@@ -203,6 +203,10 @@ extension JournalTransaction {
             parameters.add(bytes: post.payload)
             number += 1
         }
+        for (offset, copy) in copies.enumerated() {
+            guard let choice = posts[copy.post].following else { continue }
+            try keep(choice: choice, of: state.outboxNext + UInt64(offset))
+        }
     }
 
     /// Deletes the payloads of waiting messages and keeps their status.
@@ -231,6 +235,7 @@ extension JournalTransaction {
                 """,
                 [.count(status.rawValue)] + bounds
             )
+            try forgetChoices(of: run)
         }
         state.outboxMessages -= completed.count
         state.outboxBytes -= bytes
@@ -282,15 +287,24 @@ package struct OutboxPost: Equatable, Sendable {
     /// The identifier that its copies share.
     package let message: String
     package let ttl: Duration
+    /// How the recipient was chosen, if the message may get another one (`FollowingMessage`).
+    package let following: String?
 
-    package init(_ payload: [UInt8], to recipients: [String], as message: String, ttl: Duration) {
+    package init(
+        _ payload: [UInt8],
+        to recipients: [String],
+        as message: String,
+        ttl: Duration,
+        following: String? = nil
+    ) {
+        self.following = following
         (self.payload, self.recipients) = (payload, recipients)
         (self.message, self.ttl) = (message, ttl)
     }
 
     /// Bytes that a copy counts for: its fields and 64 for the row.
     fileprivate func size(for recipient: String) -> Int {
-        payload.count + recipient.utf8.count + 64
+        payload.count + recipient.utf8.count + (following?.utf8.count ?? 0) + 64
     }
 }
 

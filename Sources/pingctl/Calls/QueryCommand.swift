@@ -70,6 +70,14 @@ struct AskQueryCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
+            "Ask only members with a healthy instance of this service.",
+            valueName: "name"
+        )
+    )
+    var service: String?
+
+    @Option(
+        help: ArgumentHelp(
             "In a Serf cluster: how many other members also pass each answer on, 0 to 8.",
             valueName: "number"
         )
@@ -113,7 +121,7 @@ struct AskQueryCommand: NodeCommand {
     }
 
     private var target: String {
-        var query = QueryText(["timeout": connection.givenTimeout?.text])
+        var query = QueryText(["timeout": connection.givenTimeout?.text, "service": service])
         for member in to { query.append("to", member) }
         for case let (key, value)? in meta.map(TagText.parts) { query.append("meta." + key, value) }
         if let relay { query.append("relay", "\(relay)") }

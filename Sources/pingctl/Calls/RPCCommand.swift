@@ -34,11 +34,13 @@ struct CallMethodCommand: GatewayCommand {
             Every node has the methods ping, with an empty reply, and echo. Programs beside the \
             member can serve others, see pingctl rpc serve. --timeout is the time for the call, at \
             most 60s. The word call can be left out, unless the member has the name of a \
-            subcommand. With --near or --meta, write '*' in place of the member's name.
+            subcommand. With --owner, --near, --service or --meta, write '*' in place of the \
+            member's name. The call goes to the owner of the key, or else to the nearest member.
 
             EXAMPLES
               pingctl rpc node2 echo --text hello
               pingctl rpc '*' get --near 1 --meta role=cache --text user-42
+              pingctl rpc '*' get --owner user-42 --service cache
               pingctl rpc call next echo --text 'to a member called next'
               pingctl rpc node2 resize --file photo.jpg > small.jpg
             """
@@ -60,11 +62,14 @@ struct CallMethodCommand: GatewayCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Call the nearest member with this tag; repeatable, to require several tags.",
-            valueName: "key=value"
+            "Call the member that owns this key, see pingctl owner.",
+            valueName: "key"
         )
     )
-    var meta: [String] = []
+    var owner: String?
+
+    @OptionGroup
+    var candidates: CandidateOptions
 
     @OptionGroup(title: "Content (nothing, or one kind)")
     var content: ContentOptions
@@ -79,10 +84,13 @@ struct CallMethodCommand: GatewayCommand {
         guard near ?? 1 == 1 else {
             throw ValidationError("--near must be 1, because a call goes to one member")
         }
-        for tag in meta where TagText.parts(tag) == nil { throw TagText.error(tag) }
-        guard member == "*" || near == nil && meta.isEmpty else {
+        guard near == nil || owner == nil else {
+            throw ValidationError("use either --near or --owner, not both")
+        }
+        guard member == "*" || near == nil && owner == nil && candidates.isEmpty else {
             throw ValidationError(
-                "--near and --meta choose the member; write '*' in place of \(member)"
+                "--owner, --near, --service and --meta choose the member; write '*' in place of "
+                    + member
             )
         }
     }
@@ -91,7 +99,8 @@ struct CallMethodCommand: GatewayCommand {
         let client = try connection.client(environment: session.environment)
         let path = "/rpc/\(PercentEncoding.encode(member))/\(PercentEncoding.encode(method))"
         var query = QueryText(["timeout": connection.timeout.text, "near": near.map { "\($0)" }])
-        for tag in meta.compactMap(TagText.parts) { query.append("meta." + tag.key, tag.value) }
+        if let owner { query.append("owner", owner) }
+        candidates.add(to: &query)
         let reply = try client.bytes(
             path + query.text,
             as: "application/octet-stream",

@@ -31,13 +31,16 @@ final class EventFollower {
     init(
         _ client: GatewayClient,
         types: [String] = [],
+        names: [String] = [],
         after: UInt64? = nil,
         reconnection: Reconnection,
         silence: Duration = silenceLimit
     ) {
         let types = types.isEmpty ? nil : types.joined(separator: ",")
         self.client = client
-        target = "/events" + QueryText(["after": after.map { "\($0)" }, "types": types]).text
+        var query = QueryText(["after": after.map { "\($0)" }, "types": types])
+        for name in names { query.append("name", name) }
+        target = "/events" + query.text
         self.reconnection = reconnection
         self.silence = silence
     }

@@ -9,7 +9,7 @@ import Glibc
 struct HandlerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Remember the last event under this name. (default: the command and --types)",
+            "Remember the last event under this name. (default: the command and its filters)",
             valueName: "name"
         )
     )
@@ -103,7 +103,8 @@ struct EventHandler {
         self.client = client
         self.session = session
         try CommandRun.check(command[0], path: session.environment["PATH"])
-        let words = options.name.map { [$0] } ?? events.types + ["--"] + command
+        let filter = events.types + events.names.map { "--event=" + $0 }
+        let words = options.name.map { [$0] } ?? filter + ["--"] + command
         var path = options.state
         if path == nil {
             path = try EventBookmark.usualPath(
@@ -124,6 +125,7 @@ struct EventHandler {
         let follower = EventFollower(
             client,
             types: events.types,
+            names: events.names,
             after: bookmark.last ?? events.after,
             reconnection: events.staying.reconnection(session.console)
         )

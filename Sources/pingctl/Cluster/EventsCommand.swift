@@ -38,7 +38,7 @@ struct EventsCommand: TableCommand {
               pingctl events --types member-join,member-dead,member-leave
               pingctl events --types member-dead -- ./notify
               pingctl events --types member-dead -- logger -t pingd
-              pingctl events --types user-event -- ./deploy
+              pingctl events --event deploy -- ./deploy
               pingctl events --after 0 -o ndjson | head -3
               pingctl events --after 1795384800000042
               pingctl events --url http://10.0.0.1:8946 --url http://10.0.0.2:8946
@@ -52,6 +52,15 @@ struct EventsCommand: TableCommand {
         )
     )
     var types: [String] = []
+
+    @Option(
+        name: .customLong("event"),
+        help: ArgumentHelp(
+            "Only the user events of this name, and what --types adds; repeatable.",
+            valueName: "name"
+        )
+    )
+    var names: [String] = []
 
     @Option(
         help: ArgumentHelp(
@@ -105,7 +114,13 @@ struct EventsCommand: TableCommand {
         var followers = zip(clients, places).map { client, place in
             let node = hasSeveral ? client.server : nil
             let reconnection = staying.reconnection(session.console, of: node)
-            return EventFollower(client, types: types, after: place, reconnection: reconnection)
+            return EventFollower(
+                client,
+                types: types,
+                names: names,
+                after: place,
+                reconnection: reconnection
+            )
         }
         while true {
             for follower in followers {
@@ -137,7 +152,8 @@ struct EventsCommand: TableCommand {
         var newest: [(node: GatewayURL, event: StreamEvent)] = []
         for (index, client) in clients.enumerated() {
             do throws(PingctlError) {
-                let (events, place) = try NewestEvents(client: client, types: types).read()
+                let reader = NewestEvents(client: client, types: types, names: names)
+                let (events, place) = try reader.read()
                 places[index] = place
                 newest += events.map { (client.server, $0) }
             } catch {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationEssentials
+import GatewayAPI
+
 /// Reads the newest events of a node, for a person who begins to watch.
 struct NewestEvents {
     /// How many events a person sees first.
@@ -10,11 +13,14 @@ struct NewestEvents {
     let client: GatewayClient
     /// Empty: all types.
     let types: [String]
+    /// The user events that are wanted; empty for all.
+    var names: [String] = []
 
     /// Returns the events, the oldest first, and the number after which the next ones come.
     func read() throws(PingctlError) -> (events: [StreamEvent], place: UInt64) {
         let place = try lastNumber()
-        let wanted = Set(types.flatMap { $0.split(separator: ",").map(String.init) })
+        var wanted = Set(types.flatMap { $0.split(separator: ",").map(String.init) })
+        if !names.isEmpty { wanted.insert("user-event") }
         let span = wanted.isEmpty ? UInt64(Self.count) : Self.span
         let follower = follower(after: place > span ? place - span : 0)
         defer { follower.stop() }
@@ -23,11 +29,17 @@ struct NewestEvents {
             events += try follower.advance().filter { event in
                 // Older events may be gone, which is no news here.
                 event.type != "gap" && UInt64(event.id) ?? 0 <= place
-                    && (wanted.isEmpty || wanted.contains(event.type))
+                    && (wanted.isEmpty || wanted.contains(event.type)) && hasWantedName(event)
             }
             if follower.place ?? 0 >= place { return (events.suffix(Self.count), place) }
             try client.pool.turn(until: follower.nextDeadline)
         }
+    }
+
+    private func hasWantedName(_ event: StreamEvent) -> Bool {
+        guard !names.isEmpty, event.type == "user-event" else { return true }
+        let body = try? JSONDecoder().decode(UserEventBody.self, from: Data(event.data))
+        return body.map { names.contains($0.name) } ?? false
     }
 
     /// The number of the last event that the node has; the node begins every stream with it.

@@ -13,9 +13,15 @@ struct OwnerCommand: NodeCommand {
             Every node gives the same result. When a member leaves or dies, only its keys move to \
             other members. To send a message to the owner of a key, use pingctl send --owner.
 
+            With --self, the exit code says whether the node is the owner: 0 if it is, 1 if not. \
+            This is no lock: in a network partition, each side has an owner. Set --min-members to \
+            more than half of the members, and the smaller side gets exit code 75.
+
             EXAMPLES
               pingctl owner user-42
               pingctl owner user-42 -o json
+              pingctl owner user-42 --service cache --count 3
+              pingctl owner nightly-report --self --min-members 3 && ./report
             """
     )
 
@@ -24,30 +30,70 @@ struct OwnerCommand: NodeCommand {
     @Argument(help: ArgumentHelp("Any text, such as the id of a user.", valueName: "key"))
     var key: String
 
+    @Option(
+        help: ArgumentHelp(
+            "Show this many members, for replicas: the owner, and those that would follow it.",
+            valueName: "n"
+        )
+    )
+    var count: Int?
+
+    @Flag(
+        name: .customLong("self"),
+        help: "Print no table, and exit with 1 unless the node is among the owners."
+    )
+    var asksForSelf: Bool = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Exit with 75 if fewer members could own the key; suspect ones count.",
+            valueName: "n"
+        )
+    )
+    var minMembers: Int?
+
+    @OptionGroup(title: "Candidates")
+    var candidates: CandidateOptions
+
     @OptionGroup(title: "Output")
     var output: OutputOptions
 
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    func validate() throws {
+        guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }
+        guard minMembers ?? 1 > 0 else { throw ValidationError("--min-members must be at least 1") }
+    }
+
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let query = QueryText(["key": key])
+        var query = QueryText(["key": key, "count": count.map { "\($0)" }])
+        candidates.add(to: &query)
         let answer = try node.ask("/owner" + query.text, for: OwnerBody.self)
+        let body = answer.body
+        if let minMembers, body.candidates < minMembers {
+            session.console.complain(
+                "only \(body.candidates) of the \(minMembers) required members could own the key; "
+                    + "see pingctl members"
+            )
+            return .tryAgain
+        }
+        let owners = body.owners ?? [body.member]
         session.show(answer.bytes) {
-            let (owner, member) = (answer.body, answer.body.member)
+            guard !asksForSelf else { return "" }
             return session.console.table(
                 ["OWNER", "ADDRESS", "STATE", "SELF", "CANDIDATES", "KEY"],
                 dispensable: [4, 3],
-                [
+                owners.map { member in
                     [
-                        "\(owner.owner)", "\(member.address)",
+                        "\(member.name)", "\(member.address)",
                         Table.Cell(member.state, colour: MemberColumns.colour(of: member.state)),
-                        owner.isSelf ? "*" : "", "\(owner.candidates)", "\(owner.key)",
+                        member.isSelf ? "*" : "", "\(body.candidates)", "\(body.key)",
                     ]
-                ]
+                }
             )
         }
-        return .done
+        return !asksForSelf || owners.contains(where: \.isSelf) ? .done : .no
     }
 }
 

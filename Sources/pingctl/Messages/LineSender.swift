@@ -126,6 +126,7 @@ struct LineSender {
         let query = QueryText([
             "timeout": order.timeout.text, "wait": order.wait,
             "durable": order.isDurable ? "true" : nil, "ttl": order.ttl?.text,
+            "follow": order.follows ? "true" : nil,
         ])
         let upload = Upload(contentType: "application/x-ndjson", bytes: body(of: lines))
         // A second run that cuts its input elsewhere is refused at the first batch that differs.

@@ -35,6 +35,8 @@ struct SendCommand: NodeCommand {
               pingctl send --key ping --value 0
               pingctl send --to node2 --to node3 --text 'hello there'
               pingctl send --owner user-42 --text 'for user 42'
+              pingctl send --owner job-7 --service worker --durable --follow --text go
+              pingctl send --service api --text 'to each healthy instance'
               pingctl send --near 1 --meta role=cache --text 'to the nearest cache'
               pingctl send --to node2 --json '{"job":17}' --best-effort
               pingctl send --to node2 --text pay --idempotency-key order-17
@@ -72,14 +74,8 @@ struct SendCommand: NodeCommand {
     )
     var near: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "Send to all members with this tag, or with --near to the nearest of them; "
-                + "repeatable, to require several tags.",
-            valueName: "key=value"
-        )
-    )
-    var meta: [String] = []
+    @OptionGroup
+    var candidates: CandidateOptions
 
     @Flag(help: "Send one UDP packet instead of a stream; it can get lost unnoticed.")
     var bestEffort = false
@@ -112,6 +108,9 @@ struct SendCommand: NodeCommand {
     )
     var ttl: Duration?
 
+    @Flag(help: "With --durable and --owner: if the owner dies or leaves, send to the next one.")
+    var follow: Bool = false
+
     @Flag(help: "Send each line of standard input, or of --file, as a message.")
     var lines: Bool = false
 
@@ -143,11 +142,16 @@ struct SendCommand: NodeCommand {
         guard owner == nil || to.isEmpty else {
             throw ValidationError("use either --to or --owner, not both")
         }
-        guard near == nil && meta.isEmpty || to.isEmpty && owner == nil else {
-            throw ValidationError("use either --near and --meta, or --to, or --owner")
+        guard near == nil && candidates.isEmpty || to.isEmpty else {
+            throw ValidationError("use either --to, or --near, --service and --meta")
+        }
+        guard near == nil || owner == nil else {
+            throw ValidationError("use either --near or --owner, not both")
         }
         guard near ?? 1 > 0 else { throw ValidationError("--near must be at least 1") }
-        for tag in meta where TagText.parts(tag) == nil { throw TagText.error(tag) }
+        guard !follow || durable && owner != nil else {
+            throw ValidationError("--follow works only with --durable and --owner; add them")
+        }
         guard !durable || !bestEffort else {
             throw ValidationError("use either --durable or --best-effort, not both")
         }
@@ -161,12 +165,14 @@ struct SendCommand: NodeCommand {
             to: to,
             owner: owner,
             near: near,
-            tags: meta.compactMap(TagText.parts),
+            service: candidates.service,
+            tags: candidates.tags,
             isBestEffort: bestEffort,
             timeout: connection.timeout,
             wait: wait?.rawValue,
             isDurable: durable,
-            ttl: ttl
+            ttl: ttl,
+            follows: follow
         )
         if lines {
             var sender = LineSender(node, order, key: idempotencyKey, session)
@@ -214,6 +220,8 @@ struct SendOrderText {
     var owner: String?
     /// Instead of names: so many of the nearest members.
     var near: Int?
+    /// Instead of names: the members that have a healthy instance of this service.
+    var service: String?
     /// Instead of names: the members that have these tags.
     var tags: [(key: String, value: String)] = []
     var isBestEffort: Bool
@@ -224,6 +232,8 @@ struct SendOrderText {
     var isDurable = false
     /// How long the node keeps it, at most; `nil`: the node's default.
     var ttl: Duration?
+    /// Whether it goes to the next owner of its key, if the owner dies or leaves.
+    var follows: Bool = false
 
     /// The request's target and body.
     func request(carrying payload: Payload) -> (target: String, upload: Upload) {
@@ -234,6 +244,7 @@ struct SendOrderText {
         if let wait { members.append("\"wait\":\"\(wait)\"") }
         if isDurable { members.append("\"durable\":true") }
         if let ttl { members.append("\"ttl\":\"\(ttl.text)\"") }
+        if follows { members.append("\"follow\":true") }
         let body = "{" + (members + recipients).joined(separator: ",") + "}"
         return ("/send", .json(Array(body.utf8)))
     }
@@ -244,20 +255,20 @@ struct SendOrderText {
         if !to.isEmpty {
             members.append("\"to\":[\(to.map(Payload.quoted).joined(separator: ","))]")
         }
-        if let owner { members.append("\"to\":{\"owner\":\(Payload.quoted(owner))}") }
         if let choice { members.append("\"to\":" + choice) }
         return members
     }
 
-    /// The value of `to` that chooses members by nearness and tags; `nil` without either.
+    /// The value of `to` that chooses members without their names; `nil` if there is no choice.
     private var choice: String? {
-        guard near != nil || !tags.isEmpty else { return nil }
         let meta = tags.map { "\(Payload.quoted($0.key)):\(Payload.quoted($0.value))" }
-        let parts = [
-            near.map { "\"near\":\($0)" },
+        let parts: [String?] = [
+            owner.map { "\"owner\":\(Payload.quoted($0))" }, near.map { "\"near\":\($0)" },
+            service.map { "\"service\":\(Payload.quoted($0))" },
             tags.isEmpty ? nil : "\"meta\":{\(meta.joined(separator: ","))}",
         ]
-        return "{\(parts.compactMap { $0 }.joined(separator: ","))}"
+        let given = parts.compactMap { $0 }
+        return given.isEmpty ? nil : "{\(given.joined(separator: ","))}"
     }
 
     private var query: QueryText {
@@ -265,12 +276,14 @@ struct SendOrderText {
         for name in to { query.append("to", name) }
         if let owner { query.append("owner", owner) }
         if let near { query.append("near", "\(near)") }
+        if let service { query.append("service", service) }
         for tag in tags { query.append("meta." + tag.key, tag.value) }
         query.append("reliable", "\(!isBestEffort)")
         query.append("timeout", timeout.text)
         if let wait { query.append("wait", wait) }
         if isDurable { query.append("durable", "true") }
         if let ttl { query.append("ttl", ttl.text) }
+        if follows { query.append("follow", "true") }
         return query
     }
 }

@@ -89,7 +89,9 @@ enum OptionSynonyms {
     /// `NAME TEXT`, or the one of both that no option gives.
     private static func message(_ arguments: [String], _ given: Set<String>) -> [String]? {
         let hasContent = !given.isDisjoint(with: ["--text", "--json", "--file", "--key"])
-        let hasRecipient = !given.isDisjoint(with: ["--to", "--owner", "--near", "--meta"])
+        let hasRecipient = !given.isDisjoint(with: [
+            "--to", "--owner", "--near", "--meta", "--service",
+        ])
         if hasContent { return hasRecipient ? nil : repeated("--to", arguments) }
         guard !hasRecipient, arguments.count > 1 else { return content(arguments) }
         return ["--to", arguments[0]] + content(Array(arguments.dropFirst()))

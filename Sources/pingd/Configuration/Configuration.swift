@@ -51,6 +51,10 @@ struct Configuration: Sendable {
     var services: ServiceSettings = ServiceSettings()
     var serviceChecks: [ServiceName: String] = [:]
 
+    /// `nil` for a node that answers no DNS queries.
+    var dnsAddress: AddressText?
+    var dnsDomain: String = "pingd"
+
     /// How many messages are kept for `GET /messages`, and how many bytes they may have together.
     var inboxMessages = 10_000
     var inboxBytes = 64 * 1024 * 1024

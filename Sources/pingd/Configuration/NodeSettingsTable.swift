@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DNS
 import JSONText
 import Memberlist
-import MulticastDNS
 
 /// Who the node is, and whom it joins.
 enum IdentitySettings: SettingGroup {

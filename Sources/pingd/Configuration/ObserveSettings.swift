@@ -73,6 +73,7 @@ extension Configuration {
         let ofMembers: [String: Bool] = [
             "join": !node.join.isEmpty, "discover": discover != nil,
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
+            "dns": dnsAddress != nil,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {

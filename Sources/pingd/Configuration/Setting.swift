@@ -100,7 +100,8 @@ extension Setting {
         ApplicationSettings.settings, ServiceSettingGroup.settings,
         MessageSettings.settings, JournalSettings.settings,
         ClusterSettingGroup.settings, HistorySettings.settings, ProtocolSettings.settings,
-        ObserveSettings.settings, TuningSettings.settings, LogSettings.settings,
+        DNSSettings.settings, ObserveSettings.settings, TuningSettings.settings,
+        LogSettings.settings,
     ]
     .flatMap(\.self)
 

@@ -43,6 +43,11 @@ enum StartCheck {
                 try ListenCheck.check(listener, ofProxy: true)
             }
         }
+        if let address = configuration.dnsAddress, let node = RunningNode(on: address.port) {
+            remarks.append("\(node) has \(address) now.")
+        } else {
+            try configuration.checkDNS()
+        }
         if let directory = configuration.dataDirectory {
             do throws(JournalError) {
                 try checkDirectory(directory)

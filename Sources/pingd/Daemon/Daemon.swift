@@ -6,6 +6,7 @@ import Journal
 import Logging
 import Memberlist
 import PrometheusText
+import Reactor
 import TLS
 
 /// Runs a node and its gateway from the start to the end.
@@ -82,6 +83,7 @@ struct Daemon: Sendable {
         parts.history = try await makeHistory(journal)
         parts.proxy = try makeProxy()
         parts.hooks = gatewayHooks(journal)
+        parts.dns = try await awaitingAddress(configuration.startDNS)
         parts.formerMembers = try await formerMembers(in: journal)
         parts.pingPong = configuration.pingPong
         parts.pingPong?.transcript = transcript
@@ -104,6 +106,9 @@ struct Daemon: Sendable {
         }
         whenListening()
         log(listening: node)
+        if let dns = parts.dns {
+            logger.info("DNS is listening", metadata: ["address": "\(dns.address)"])
+        }
         do {
             return (node, try startGateway(services))
         } catch {

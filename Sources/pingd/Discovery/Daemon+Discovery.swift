@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DNS
 import Logging
 import Memberlist
-import MulticastDNS
 import Reactor
 
 /// Joins members that a `NeighbourSearch` finds on the local network (`--discover`).

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DNS
 import Determinism
-import MulticastDNS
+import Gateway
 import Reactor
 
 /// Looks for members of a cluster on the local network, and lets this node be found, on a thread of
@@ -300,14 +301,7 @@ extension SocketAddress {
 extension ClusterService.Member {
     /// `nil` for a unix socket.
     init?(_ address: SocketAddress) {
-        func bytes(_ number: UInt64, _ count: Int) -> [UInt8] {
-            (0..<count).reversed().map { UInt8(truncatingIfNeeded: number >> UInt64(8 * $0)) }
-        }
-        switch address.unmapped {
-        case .ipv4(let number, let port): self.init(address: bytes(UInt64(number), 4), port: port)
-        case .ipv6(let high, let low, let port, _):
-            self.init(address: bytes(high, 8) + bytes(low, 8), port: port)
-        case .unix: return nil
-        }
+        guard let bytes = address.hostBytes else { return nil }
+        self.init(address: bytes, port: address.port)
     }
 }

@@ -3,7 +3,7 @@
 import TestSupport
 import Testing
 
-@testable import MulticastDNS
+@testable import DNS
 
 /// Members that find each other by multicast DNS.
 @Suite(.scoped) struct ClusterServiceTests {

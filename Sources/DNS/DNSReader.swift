@@ -10,10 +10,15 @@ extension DNSMessage {
     package init(_ bytes: [UInt8]) throws(DNSError) {
         var reader = DNSReader(bytes: bytes)
         id = try reader.number()
-        isResponse = try reader.number() & 0x8000 != 0
+        let flags = try reader.number()
+        isResponse = flags & 0x8000 != 0
+        operation = UInt8(flags >> 11 & 0xF)
+        (isTruncated, wantsRecursion) = (flags & 0x0200 != 0, flags & 0x0100 != 0)
+        code = DNSResponseCode(rawValue: UInt8(flags & 0xF))
         let questionCount = Int(try reader.number())
         answerCount = Int(try reader.number())
-        let recordCount = answerCount + Int(try reader.number()) + Int(try reader.number())
+        authorityCount = Int(try reader.number())
+        let recordCount = answerCount + authorityCount + Int(try reader.number())
         guard questionCount <= Self.questionLimit, recordCount <= Self.recordLimit else {
             throw .tooManyRecords
         }
@@ -67,17 +72,24 @@ private struct DNSReader {
     mutating func question() throws(DNSError) -> DNSQuestion {
         let name = try name()
         let type = DNSType(rawValue: try number())
-        return DNSQuestion(name: name, type: type, wantsUnicast: try number() & 0x8000 != 0)
+        let network = try number()
+        return DNSQuestion(
+            name: name,
+            type: type,
+            wantsUnicast: network & 0x8000 != 0,
+            network: network & 0x7FFF
+        )
     }
 
     mutating func record() throws(DNSError) -> DNSRecord {
         let name = try name()
         let type = DNSType(rawValue: try number())
-        _ = try number()
+        let network = try number()
         let lifetime = UInt32(try number()) << 16 | UInt32(try number())
         let end = Int(try number()) + offset
         guard end <= bytes.count else { throw .truncated }
-        let content = try content(type, until: end)
+        let content =
+            type == .options ? .options(packetBytes: network) : try content(type, until: end)
         guard offset <= end else { throw .badRecord }
         offset = end
         return DNSRecord(name: name, lifetime: lifetime, content: content)

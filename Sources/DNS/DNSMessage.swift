@@ -7,11 +7,19 @@ package struct DNSMessage: Equatable, Sendable {
 
     package var id: UInt16 = 0
     package var isResponse = false
+    /// 0 for a query; other operations, such as an update, have up to 15.
+    package var operation: UInt8 = 0
+    /// Whether records were left out, so that the asker must use TCP.
+    package var isTruncated: Bool = false
+    package var wantsRecursion: Bool = false
+    package var code: DNSResponseCode = .noError
     package var questions: [DNSQuestion] = []
-    /// The answers and the additional records, which save further questions.
+    /// The answers, the authority's records, and the additional ones, which save further questions.
     package var records: [DNSRecord] = []
     /// How many of `records` are answers; they come first.
     package var answerCount = 0
+    /// How many of `records` name the authority; they follow the answers.
+    package var authorityCount: Int = 0
 
     package init() {}
 }
@@ -21,6 +29,10 @@ package struct DNSQuestion: Equatable, Sendable {
     package var type: DNSType
     /// Whether the asker wants the answer for itself alone (RFC 6762 §5.4).
     package var wantsUnicast = false
+    /// The class of the question.
+    package var network: UInt16 = DNSQuestion.internet
+
+    static let internet: UInt16 = 1
 }
 
 package struct DNSRecord: Equatable, Sendable {
@@ -33,6 +45,14 @@ package struct DNSRecord: Equatable, Sendable {
         case text([UInt8])
         /// 4 bytes of IPv4 (A), or 16 bytes of IPv6 (AAAA).
         case address([UInt8])
+        /// The start of a zone (SOA), whose missing names may be kept for the record's lifetime.
+        ///
+        /// It is written, and read as `other`.
+        case zone
+        /// The sender understands EDNS, and takes packets of this size (OPT, RFC 6891 §6.1).
+        ///
+        /// The record's lifetime holds the high bits of the code, the version, and flags.
+        case options(packetBytes: UInt16)
         /// A record that is not read.
         case other(DNSType)
     }
@@ -41,6 +61,8 @@ package struct DNSRecord: Equatable, Sendable {
     /// For how many seconds the record may be kept.
     package var lifetime: UInt32
     package var content: Content
+
+    var isOptions: Bool { if case .options = content { true } else { false } }
 }
 
 /// The kind of a record, or of a question.
@@ -48,12 +70,29 @@ package struct DNSType: Hashable, Sendable {
     package let rawValue: UInt16
 
     package static let address = DNSType(rawValue: 1)
+    package static let zone: DNSType = DNSType(rawValue: 6)
     package static let pointer = DNSType(rawValue: 12)
     package static let text = DNSType(rawValue: 16)
     package static let address6 = DNSType(rawValue: 28)
     package static let service = DNSType(rawValue: 33)
+    package static let options: DNSType = DNSType(rawValue: 41)
+    /// In a question: the changes of a zone (IXFR), and the whole zone (AXFR).
+    static let transfers: [DNSType] = [DNSType(rawValue: 251), DNSType(rawValue: 252)]
     /// In a question: records of all types.
     package static let any = DNSType(rawValue: 255)
+}
+
+/// The result that a response states (RFC 1035 §4.1.1).
+package struct DNSResponseCode: Hashable, Sendable {
+    /// 0 to 15.
+    let rawValue: UInt8
+
+    package static let noError: Self = Self(rawValue: 0)
+    package static let formatError: Self = Self(rawValue: 1)
+    package static let serverFailure: Self = Self(rawValue: 2)
+    package static let noSuchName: Self = Self(rawValue: 3)
+    package static let notImplemented: Self = Self(rawValue: 4)
+    package static let refused: Self = Self(rawValue: 5)
 }
 
 /// Why a DNS message cannot be read.

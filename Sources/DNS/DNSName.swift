@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// A domain name: labels of 1 to 63 bytes, 255 bytes in all (RFC 1035 §2.3.4).
 package struct DNSName: Sendable {
     static let labelBytes = 63
@@ -18,6 +20,24 @@ package struct DNSName: Sendable {
         guard self.labels.allSatisfy({ (1...Self.labelBytes).contains($0.count) }),
             length <= Self.nameBytes
         else { return nil }
+    }
+
+    /// Reads a host name, with or without the last full stop; `nil` for any other text.
+    package init?(host: String) {
+        guard HostName.isValid(host) else { return nil }
+        self.init(HostName.canonical(host).parts(separatedBy: "."))
+    }
+
+    /// This name within `parent`; `nil` if both together are too long.
+    func appending(_ parent: DNSName) -> DNSName? {
+        let name = DNSName(labels: labels + parent.labels)
+        return name.length <= Self.nameBytes ? name : nil
+    }
+
+    /// The labels before `parent`, in lower case; `nil` for a name outside of it.
+    func labels(before parent: DNSName) -> [[UInt8]]? {
+        guard self == parent || isBelow(parent) else { return nil }
+        return labels.dropLast(parent.labels.count).map { $0.map(Self.lowercase) }
     }
 
     /// Whether this name lies directly below `parent`.

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+package import DNS
+import Memberlist
+package import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Answers DNS queries about members and services, on a thread of its own (`--dns`).
+///
+/// It listens before the node starts, so that a port in use ends the program before the cluster has
+/// heard of it. Until it has a complete roster, it answers SERVFAIL.
+package final class DNSServer: Sendable {
+    /// Where UDP and TCP listen, with the real port.
+    package let address: SocketAddress
+    private let thread: LoopRemote
+    private let responder: DNSResponder
+
+    private init(_ address: SocketAddress, _ thread: LoopRemote, _ responder: DNSResponder) {
+        (self.address, self.thread, self.responder) = (address, thread, responder)
+    }
+
+    package static func start(
+        _ zone: ClusterZone,
+        at address: SocketAddress
+    ) async throws(Errno) -> DNSServer {
+        let responder = DNSResponder(zone)
+        let thread = try LoopThread.start(name: "dns") { _ in }
+        let bound: Result<SocketAddress, Errno> = await withCheckedContinuation { continuation in
+            thread.post { loop in
+                do throws(Errno) {
+                    let listener = try DNSListener(at: address, on: loop, responder)
+                    loop.resident = listener
+                    continuation.resume(returning: .success(listener.address))
+                } catch {
+                    loop.stop()
+                    continuation.resume(returning: .failure(error))
+                }
+            }
+        }
+        return DNSServer(try bound.get(), thread, responder)
+    }
+
+    func serve(_ roster: Roster) { responder.serve(roster) }
+
+    func stop() { thread.post { $0.stop() } }
+
+    var readings: Readings { responder.readings }
+
+    /// For a node without `--dns`.
+    static var noReadings: Readings { Readings(DNSResponder.metrics, of: DNSResponder.Counts()) }
+}
+
+/// Turns queries into responses by the latest roster, and counts them.
+final class DNSResponder: Sendable {
+    struct Counts: Sendable {
+        var responses: [DNSResponseCode: UInt64] = [:]
+        var truncated: UInt64 = 0
+        var dropped: UInt64 = 0
+    }
+
+    private struct Source: Sendable {
+        let roster: Roster
+        var latest: (version: UInt64, directory: ZoneDirectory)?
+    }
+
+    static let metrics: [Metric<Counts>] = [
+        .counter(
+            "dns_responses",
+            "Responses to DNS queries, by their code.",
+            by: "code",
+            series: [
+                series("noerror", .noError), series("nxdomain", .noSuchName),
+                series("servfail", .serverFailure), series("refused", .refused),
+                series("formerr", .formatError), series("notimp", .notImplemented),
+            ]
+        ),
+        .counter("dns_truncated", "DNS responses that lacked room for their records.") {
+            $0.truncated
+        },
+        .counter("dns_dropped", "DNS messages that were broken or no queries.") { $0.dropped },
+    ]
+
+    private let zone: ClusterZone
+    private let source: Mutex<Source?> = Mutex(nil)
+    private let counts: Mutex<Counts> = Mutex(Counts())
+
+    init(_ zone: ClusterZone) { self.zone = zone }
+
+    private static func series(_ name: String, _ code: DNSResponseCode) -> Metric<Counts>.Series {
+        .init(name, named: "dns-\(name)") { $0.responses[code] ?? 0 }
+    }
+
+    var readings: Readings { counts.withLock { Readings(Self.metrics, of: $0) } }
+
+    func serve(_ roster: Roster) { source.withLock { $0 = Source(roster: roster) } }
+
+    /// `nil` for bytes that are dropped.
+    func response(to query: [UInt8], by carrier: ClusterZone.Carrier) -> [UInt8]? {
+        let chance = UInt32.random(in: .min ... .max)
+        guard let response = zone.response(to: query, by: carrier, chance: chance, from: directory)
+        else {
+            countDropped()
+            return nil
+        }
+        counts.withLock { counts in
+            counts.responses[response.code, default: 0] += 1
+            if response.isTruncated { counts.truncated += 1 }
+        }
+        return response.bytes
+    }
+
+    func countDropped() { counts.withLock { $0.dropped += 1 } }
+
+    /// The names of the present roster, collected once for each version; `nil` if it is incomplete.
+    private var directory: ZoneDirectory? {
+        source.withLock { source in
+            guard let roster = source?.roster, roster.isComplete else { return nil }
+            if let latest = source?.latest, latest.version == roster.version {
+                return latest.directory
+            }
+            // The members are read first, so the catalog is at least as new as their version.
+            guard let members = try? roster.complete(), let catalog = try? roster.services() else {
+                return nil
+            }
+            let directory = ZoneDirectory(members, catalog)
+            source?.latest = (members.version, directory)
+            return directory
+        }
+    }
+}
+
+extension ZoneDirectory {
+    fileprivate init(_ snapshot: MemberSnapshot, _ catalog: ServiceCatalog) {
+        self.init()
+        for member in snapshot.members where member.isPresent {
+            guard let address = SocketAddress(literal: member.host, port: 0)?.hostBytes else {
+                continue
+            }
+            add(member: member.name, at: address)
+        }
+        for service in catalog.services {
+            add(service: service.name.text, service.healthy.compactMap { Instance($0) })
+        }
+    }
+}
+
+extension ZoneDirectory.Instance {
+    /// `nil` for an instance that only its member reaches.
+    fileprivate init?(_ instance: ServiceInstance) {
+        guard let (host, port) = instance.endpoint else { return nil }
+        if let address = SocketAddress(literal: host, port: port)?.hostBytes {
+            self.init(member: instance.member.name, host: .address(address), port: port)
+        } else if let name = DNSName(host: host) {
+            self.init(member: instance.member.name, host: .name(name), port: port)
+        } else {
+            return nil
+        }
+    }
+}
+
+extension SocketAddress {
+    /// 4 bytes of IPv4 or 16 bytes of IPv6, as DNS has them; `nil` for a unix socket.
+    package var hostBytes: [UInt8]? {
+        func bytes(_ number: UInt64, _ count: Int) -> [UInt8] {
+            (0..<count).reversed().map { UInt8(truncatingIfNeeded: number >> UInt64(8 * $0)) }
+        }
+        switch unmapped {
+        case .ipv4(let number, _): return bytes(UInt64(number), 4)
+        case .ipv6(let high, let low, _, _): return bytes(high, 8) + bytes(low, 8)
+        case .unix: return nil
+        }
+    }
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPServer
+import JSONText
+import Memberlist
+
+/// The members that a request chooses without naming them.
+///
+/// A service and tags select the candidates. A key picks its owner among them, and `near` the
+/// nearest ones: `{"service":"api","owner":"user-42"}`, or `near=1&meta.role=cache`. `/owner`,
+/// messages, calls and queries all choose in this way (docs/ownership.md).
+struct MemberChoice: Equatable, Sendable {
+    struct Tag: Equatable, Sendable {
+        let name: String
+        let value: String
+    }
+
+    /// The parameters that select candidates, for error messages.
+    static let candidateNames: [String] = ["service", MemberFilter.tagName]
+    /// All parameters, for error messages.
+    static let names: [String] = ["owner", "near"] + candidateNames
+
+    /// The service of which the members have a healthy instance.
+    private(set) var service: String?
+    private(set) var tags: [Tag] = []
+    /// The key whose owner is chosen.
+    private(set) var key: String?
+    /// How many of the nearest members are chosen; `nil` for all candidates.
+    var nearest: Int?
+    private var filter: MemberFilter = .all
+
+    init() {}
+
+    /// Reads the parameters that choose members; `nil` if the query has no such parameter.
+    init?(_ query: Query) throws(Problem) {
+        guard query.pairs.contains(where: { Self.isParameter($0.name) }) else { return nil }
+        try self.init(candidatesIn: query)
+        if let key = try query.single("owner") { try setKey(key) }
+        guard let text = try query.single("near") else { return }
+        try setNearest(UInt64(digits: text) ?? 0)
+    }
+
+    /// Reads `service` and `meta`, and ignores other parameters.
+    init(candidatesIn query: Query) throws(Problem) {
+        if let name = try query.single("service") { try setService(name) }
+        for pair in query.pairs {
+            if let tag = try MemberFilter.tag(in: pair) { require(tag: tag.name, tag.value) }
+        }
+    }
+
+    static func isParameter(_ name: String) -> Bool {
+        name == "owner" || name == "near" || selectsCandidates(name)
+    }
+
+    static func selectsCandidates(_ name: String) -> Bool {
+        let bytes = name.utf8
+        return name == "service" || name == "meta"
+            || bytes.starts(with: "meta.".utf8) && bytes.count > "meta.".utf8.count
+    }
+
+    mutating func setService(_ name: String) throws(Problem) {
+        guard !name.isEmpty else {
+            throw .invalidRequest(field: "service", reason: "service is empty; write its name.")
+        }
+        service = name
+    }
+
+    mutating func require(tag: String, _ value: String) {
+        tags.append(Tag(name: tag, value: value))
+        filter.require(tag: tag, value)
+    }
+
+    mutating func setKey(_ key: String) throws(Problem) {
+        guard !key.isEmpty else {
+            throw .invalidRequest(field: "owner", reason: "owner is empty; write a key.")
+        }
+        guard nearest == nil else { throw Self.picksTwice }
+        self.key = key
+    }
+
+    mutating func setNearest(_ number: UInt64) throws(Problem) {
+        guard number > 0 else {
+            throw .invalidRequest(
+                field: "near",
+                reason: "near must be a number of members, at least 1."
+            )
+        }
+        guard key == nil else { throw Self.picksTwice }
+        nearest = Int(clamping: number)
+    }
+
+    private static let picksTwice: Problem = .invalidRequest(
+        field: "owner",
+        reason: "owner and near cannot be combined; use one of them."
+    )
+
+    /// Compares the bytes of keys, which are hashed; `==` equates other spellings of a character.
+    static func == (one: Self, other: Self) -> Bool {
+        (one.key ?? "").utf8.elementsEqual((other.key ?? "").utf8) && one.service == other.service
+            && one.nearest == other.nearest && one.filter == other.filter
+    }
+
+    // MARK: Choosing
+
+    /// Returns the live members that have the service and the tags, by name, this node included.
+    ///
+    /// Throws for a service that is unknown or has no healthy instance.
+    func candidates(in snapshot: MemberSnapshot, _ roster: Roster) throws(Problem) -> [Member] {
+        guard let service else {
+            // A batch looks up an owner for each line, so the usual list is not copied.
+            if tags.isEmpty, snapshot.members.allSatisfy(\.isPresent) { return snapshot.members }
+            return snapshot.members.filter { $0.isPresent && filter.includes($0) }
+        }
+        let found = try roster.services().service(named: service)
+        guard !found.healthy.isEmpty else { throw .noHealthyInstance(found) }
+        return found.healthy.map(\.member).filter(filter.includes)
+    }
+
+    /// Why no member is chosen, although the service has a healthy instance.
+    var noCandidate: Problem {
+        if let service { return .noInstanceWithTags(service) }
+        return tags.isEmpty ? .noLiveMember : .noOwnerWithTags
+    }
+
+    /// Returns the names of the chosen members, at least one; with `nearest`, the nearest first.
+    ///
+    /// Tags and nearness alone choose among the other members. This node may own a key, and its
+    /// instance of a service counts like any other.
+    func members(by access: NodeAccess) throws(Problem) -> [String] {
+        let snapshot = try access.roster.complete()
+        var candidates = try candidates(in: snapshot, access.roster)
+        if key == nil, service == nil {
+            candidates.removeAll(where: snapshot.isLocal)
+            guard !candidates.isEmpty else { throw .noMemberWithTags }
+        }
+        guard !candidates.isEmpty else { throw noCandidate }
+        if let key { return Ownership(of: key).owners(1, among: candidates).map(\.name) }
+        guard let nearest else { return candidates.map(\.name) }
+        let probes = access.node.latestProbes
+        let measured = candidates.map { member in
+            Measured(
+                name: member.name,
+                isSuspect: member.state == .suspect,
+                time: snapshot.isLocal(member)
+                    ? .zero : probes.roundTrip(to: member.name) ?? .seconds(86_400)
+            )
+        }
+        return measured.sorted(by: <).prefix(nearest).map(\.name)
+    }
+
+    /// Sorts suspect members after those that are alive, and then by their round trips.
+    private struct Measured {
+        let name: String
+        let isSuspect: Bool
+        let time: Duration
+
+        static func < (one: Measured, other: Measured) -> Bool {
+            one.isSuspect == other.isSuspect ? one.time < other.time : other.isSuspect
+        }
+    }
+}
+
+/// The form in which the outbox stores the choice of an owner.
+///
+/// It is a JSON array of strings: the key, the service or nothing, and each tag's name and value.
+extension MemberChoice {
+    var stored: String {
+        var json = JSONWriter()
+        json.openArray()
+        for text in [key ?? "", service ?? ""] + tags.flatMap({ [$0.name, $0.value] }) {
+            json.string(text)
+        }
+        json.closeArray()
+        return String(decoding: json.bytes, as: UTF8.self)
+    }
+
+    /// `nil` for any other text.
+    init?(stored: String) {
+        var reader = JSONReader(Array(stored.utf8))
+        var texts: [String] = []
+        do throws(JSONError) {
+            try reader.enterArray()
+            while try reader.nextElement() { texts.append(try reader.string()) }
+        } catch {
+            return nil
+        }
+        guard texts.count >= 2, texts.count.isMultiple(of: 2) else { return nil }
+        (key, service) = (texts[0], texts[1].isEmpty ? nil : texts[1])
+        for index in stride(from: 2, to: texts.count, by: 2) {
+            require(tag: texts[index], texts[index + 1])
+        }
+    }
+}

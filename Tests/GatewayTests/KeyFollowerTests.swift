@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import Messaging
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import Gateway
+@testable import Journal
+@testable import Memberlist
+
+/// Durable messages that follow their key; for `user-42`, node3 ranks before node4 and node2.
+@Suite(.scoped) struct KeyFollowerTests {
+    private static let line: String = #""owner":"user-42","service":"job","durable":true"#
+
+    private let node: ScriptedNode = ScriptedNode()
+    private let folder: DataFolder
+
+    /// Every member but node3 confirms what it gets.
+    init() throws {
+        folder = try DataFolder()
+        node.script.withLock { script in
+            script.call = { order, listener in
+                let isBroken = order.member == "node3"
+                listener(isBroken ? .ended(.stopped) : .reply(.ok, body: [], isStreamed: false))
+                return CallHandle { _ in }
+            }
+        }
+        set(node2: .alive, node3: .alive, node4: .alive)
+    }
+
+    private func set(node2: Member.State, node3: Member.State, node4: Member.State) {
+        let workers = zip(["node2", "node3", "node4"], [node2, node3, node4]).map {
+            Member($0, $1, meta: #"{"pingd.svc":"job:tfit000000"}"#)
+        }
+        let delegate = node.script.withLock { script in
+            script.snapshot = MemberSnapshot(
+                version: script.snapshot.version + 1,
+                localName: "node1",
+                members: [Member("node1")] + workers
+            )
+            return script.delegate
+        }
+        delegate?.didPublish()
+    }
+
+    private func served(_ body: (ServedNode, JournalStore) async throws -> Void) async throws {
+        let journal = try folder.open()
+        var hooks = GatewayHooks()
+        hooks.journal = journal
+        try await ServedNode.run(node, hooks: hooks) { served in try await body(served, journal) }
+        await journal.close()
+    }
+
+    private func post(follow: Bool, _ served: ServedNode) throws -> String {
+        let sent: SendResultBody = try served.post(
+            #"{\#(Self.line),"follow":\#(follow),"text":"x"}"#
+        )
+        .decoded()
+        #expect(sent.results.map(\.to) == ["node3"])
+        return sent.id
+    }
+
+    private func copy(of id: String, _ served: ServedNode) throws -> String {
+        let report: SendResultBody = try served.ask("GET /send/\(id)").decoded()
+        return report.results.map { "\($0.to) \($0.status)" }.joined(separator: ", ")
+    }
+
+    @Test func `only a message that asks for it goes to the next owner`() async throws {
+        try await served { served, journal in
+            let (staying, following) = (
+                try post(follow: false, served), try post(follow: true, served)
+            )
+            set(node2: .alive, node3: .dead, node4: .alive)
+            try eventually("the delivery") { try copy(of: following, served) == "node4 delivered" }
+            #expect(try copy(of: staying, served) == "node3 queued")
+            #expect(
+                try served.ask("GET /self").decoded(SelfBody.self).counters["outbox-moved"] == 1
+            )
+            #expect(journal.statistics.outboxMessages == 1)
+        }
+    }
+
+    @Test func `a message outlives a restart and a time without an owner`() async throws {
+        var id = ""
+        try await served { served, _ in
+            id = try post(follow: true, served)
+            set(node2: .left, node3: .dead, node4: .dead)
+        }
+        try await served { served, journal in
+            #expect(try copy(of: id, served) == "node3 queued")
+            set(node2: .alive, node3: .dead, node4: .dead)
+            try eventually("the delivery") { try copy(of: id, served) == "node2 delivered" }
+            #expect(journal.statistics.outboxBytes == 0)
+        }
+    }
+
+    @Test func `a batch that waits learns of the delivery to the next owner`() async throws {
+        try await served { served, journal in
+            let line = #"{\#(Self.line),"text":"x"}"# + "\n"
+            let batch = try served.open(
+                "POST /send/batch?follow=true&wait=delivered&timeout=60s",
+                body: Array((line + line + line).utf8)
+            )
+            try eventually("the commit") { journal.statistics.outboxMessages == 3 }
+            set(node2: .alive, node3: .left, node4: .alive)
+            #expect(try batch.lastResponse().decoded(BatchResultBody.self).delivered == 3)
+        }
+    }
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TestSupport
+import Testing
+
+extension RealPrograms {
+    /// The services on the dashboard, in a real browser.
+    @Suite(.enabled(if: TestRun.has("chromium"), "no Chromium: scripts/test --peers"))
+    struct DashboardServiceTests {
+        @Test func `the page shows why a service has no healthy instance`() throws {
+            let address = TestPort.address()
+            let application = try TestSocket(listeningAt: address)
+            let node = try NodeProcess("web1", ["--service", "db=tcp://\(address)"])
+            let page = try BrowserPage()
+            try page.resize(1_280, 880)
+            try page.go(to: node.url)
+            let list = "document.getElementById('service-list')?.innerText"
+            try page.waits("the instance", until: "/db\\s+1 of 1 healthy/.test(\(list))")
+            application.shutDown()
+            try page.waits("the reason", until: "/0 of 1[^]*does not accept/.test(\(list))")
+            #expect(try page.text(of: "services-note") == "1 without a healthy instance")
+            #expect(try page.text(of: "events").contains("db at web1: failing."))
+            #expect(page.events("Runtime.exceptionThrown").isEmpty)
+            try page.close()
+        }
+    }
+}
