@@ -38,13 +38,14 @@ struct StatementParameters {
         (self.statement, free) = (statement, buffer)
     }
 
+    mutating func addNull() { bind { sqlite3_bind_null($0, $1) } }
     mutating func add(integer: Int64) { bind { sqlite3_bind_int64($0, $1, integer) } }
     mutating func add(number: UInt64) { add(integer: Int64(bitPattern: number)) }
     mutating func add(count: Int) { add(integer: Int64(count)) }
     mutating func add(bytes: [UInt8]) { bytes.withUnsafeBytes { add(blob: $0) } }
 
     mutating func add(name: String?) {
-        guard var name else { return bind { sqlite3_bind_null($0, $1) } }
+        guard var name else { return addNull() }
         name.withUTF8 { add(blob: UnsafeRawBufferPointer($0)) }
     }
 

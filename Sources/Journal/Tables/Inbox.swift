@@ -67,8 +67,15 @@ extension JournalTransaction {
         _ rows: [JournalPage.Entry],
         by insertion: Insertion
     ) throws(StorageFailure) {
+        var previous: UInt64?
         try connection.insert(rows, by: insertion) { row, parameters in
-            parameters.add(number: row.sequence)
+            // Without a number, SQLite appends behind the highest one, which spares it a search.
+            if previous == row.sequence &- 1, row.sequence < Int64.max {
+                parameters.addNull()
+            } else {
+                parameters.add(number: row.sequence)
+            }
+            previous = row.sequence
             parameters.add(count: row.message.size)
             parameters.add(integer: row.message.receivedAtUnixMilliseconds)
             parameters.add(name: row.message.sender)
