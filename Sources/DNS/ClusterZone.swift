@@ -54,6 +54,7 @@ package struct ClusterZone: Sendable {
     ///   - carrier: how it has come.
     ///   - chance: a random number, which chooses the first instance of a service.
     ///   - directory: `nil` while the cluster is not known.
+    /// - Returns: `nil` if the bytes are no query, and are to be dropped.
     package func response(
         to bytes: [UInt8],
         by carrier: Carrier,

@@ -43,7 +43,6 @@ enum CommandSynonyms {
         "exec": "to run a command on other members, serve it there with pingctl rpc serve",
         "kv": "pingd has no key/value store; for small values use pingctl meta set KEY=VALUE",
         "reload": "to reload the settings, use systemctl reload pingd",
-        "services": "to mark what a member does, use tags: pingctl meta set role=web",
         "start": "the node is another program, see pingd --help",
         "stop": "to stop the node, use pingctl leave",
         "validate": "to check the settings, use pingd --check-config",
