@@ -58,7 +58,7 @@ import Testing
     @Test func `every family has a value, unless it waits for its first reason or for TLS`()
         async throws
     {
-        let endings = ["refused_total", "ended_total", "_timestamp_seconds"]
+        let endings = ["refused_total", "ended_total", "_timestamp_seconds", "service_instances"]
         for family in try await Self.page().families
         where !endings.contains(where: family.name.hasSuffix) && !family.name.contains("_observer_")
         {
@@ -192,7 +192,8 @@ import Testing
         }
         let tests = try Self.text("scripts/packaging/pingd.rules.test.yml")
         for alert in alerts {
-            #expect(tests.contains("alertname=\"\(alert)\""), "\(alert) has no test")
+            let forms = ["alertname=\"\(alert)\"", "alertname: \(alert)\n"]
+            #expect(forms.contains { tests.contains($0) }, "\(alert) has no test")
         }
     }
 

@@ -25,9 +25,8 @@ extension Problem {
         let more = service.instances.count - named.count
         let reasons =
             named.map { InstanceBody($0).sentence } + (more > 0 ? ["And \(more) more."] : [])
-        let detail =
-            "The service \"\(service.name)\" has no healthy instance; nothing was done. "
-            + reasons.joined(separator: " ")
+        let summary = "The service \"\(service.name)\" has no healthy instance; nothing was done."
+        let detail = ([summary] + reasons).joined(separator: " ")
         return Problem(.serviceUnavailable, "no-healthy-instance", detail, retry: .afterOneSecond)
             .with(\.members, named.map(\.member.name))
     }
