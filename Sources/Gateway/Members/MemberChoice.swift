@@ -20,7 +20,7 @@ struct MemberChoice: Equatable, Sendable {
     /// All parameters, for error messages.
     static let names: [String] = ["owner", "near"] + candidateNames
 
-    /// The service of which the members have a healthy instance.
+    /// Only members that have a healthy instance of this service.
     private(set) var service: String?
     private(set) var tags: [Tag] = []
     /// The key whose owner is chosen.
