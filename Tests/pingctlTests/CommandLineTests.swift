@@ -77,7 +77,7 @@ import Testing
         (["keys", "use", "a", "--force"], "--force needs --all"),
         (["send", "--near", "0", "--text", "x"], "--near must be at least 1"),
         (["send", "--near", "1", "--to", "a", "--text", "x"], "use either --to, or --near"),
-        (["rpc", "node2", "get", "--near", "1"], "--meta choose the member"),
+        (["rpc", "node2", "get", "--near", "1"], "--owner, --near, --service and --meta choose"),
         (
             ["send", "--owner", "k", "--follow", "--text", "x"],
             "--follow works only with --durable"
