@@ -79,37 +79,59 @@ struct FalseDeathsCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        print("| false deaths | with crash detection | with probes alone | by a refused port |")
-        print("|---|---:|---:|---:|")
-        let (drawn, drawnBefore) = (await draw(true), await draw(false))
-        printRow("\(seeds) seeds", drawn.members, drawnBefore.members, drawn.wrongCrashes)
-        let (slow, slowBefore) = (await slowMembers(true), await slowMembers(false))
-        printRow("slow members", slow.falsePositives, slowBefore.falsePositives, slow.wrongCrashes)
-        print("\n\(Figure.grouped(drawn.checks)) members were checked for a crash in the seeds.")
-        let violations = drawn.violations + drawnBefore.violations
+        print("| false deaths | with crash detection | with probes alone ", terminator: "")
+        print("| difference, and what chance explains | by a refused port |")
+        print("|---|---:|---:|---:|---:|")
+        let (drawn, drawnWithout) = (await draw(true), await draw(false))
+        let sum = drawn.reduce(FalseDeaths(), +)
+        printRow(
+            "\(Figure.grouped(Int(seeds))) seeds",
+            with: drawn.map(\.members),
+            without: drawnWithout.map(\.members),
+            wrongCrashes: sum.wrongCrashes
+        )
+        let (slow, slowWithout) = (await slowMembers(true), await slowMembers(false))
+        let wrongWhenSlow = slow.reduce(0) { $0 + $1.wrongCrashes }
+        printRow(
+            "slow members",
+            with: slow.map(\.falsePositives),
+            without: slowWithout.map(\.falsePositives),
+            wrongCrashes: wrongWhenSlow
+        )
+        print("\n\(Figure.grouped(sum.checks)) members were checked for a crash in the seeds.")
+        let violations = sum.violations + drawnWithout.flatMap(\.violations)
         violations.map(\.description).forEach(Progress.complain)
-        if drawn.wrongCrashes + slow.wrongCrashes > 0 || !violations.isEmpty {
-            throw ExitCode.failure
-        }
+        if sum.wrongCrashes + wrongWhenSlow > 0 || !violations.isEmpty { throw ExitCode.failure }
     }
 
-    private func printRow(_ title: String, _ counts: Int...) {
-        print("| \(title) | \(counts.map(Figure.grouped).joined(separator: " | ")) |")
+    /// Prints the sums of paired runs.
+    ///
+    /// One more packet changes all that follows in a run. If only chance decides which of a pair
+    /// has more deaths, the sums differ by less than two standard deviations in 19 of 20 cases.
+    private func printRow(_ title: String, with: [Int], without: [Int], wrongCrashes: Int) {
+        let differences = zip(with, without).map(-)
+        let difference = differences.reduce(0, +)
+        let chance = 2 * Double(differences.reduce(0) { $0 + $1 * $1 }).squareRoot()
+        let cells = [
+            title, Figure.grouped(with.reduce(0, +)), Figure.grouped(without.reduce(0, +)),
+            "\(difference > 0 ? "+" : "")\(difference), ±\(Int(chance.rounded()))",
+            Figure.grouped(wrongCrashes),
+        ]
+        print("| \(cells.joined(separator: " | ")) |")
     }
 
-    private func draw(_ detectsCrashes: Bool) async -> FalseDeaths {
+    private func draw(_ detectsCrashes: Bool) async -> [FalseDeaths] {
         let scenario = FalseDeathScenario(detectsCrashes: detectsCrashes)
-        return await results(of: Array(seed..<seed + seeds), scenario.run).reduce(FalseDeaths(), +)
+        return await results(of: Array(seed..<seed + seeds), scenario.run)
     }
 
-    private func slowMembers(_ detectsCrashes: Bool) async -> LifeguardCounts {
+    private func slowMembers(_ detectsCrashes: Bool) async -> [LifeguardCounts] {
         let scenarios = (quick ? LifeguardGrid.quick : LifeguardGrid()).scenarios
-        let counts = await results(of: scenarios.filter { $0.parts == .all }) { [seed] scenario in
+        return await results(of: scenarios.filter { $0.parts == .all }) { [seed] scenario in
             var scenario = scenario
             scenario.detectsCrashes = detectsCrashes
             return scenario.run(seed: seed)
         }
-        return counts.reduce(into: LifeguardCounts(), +=)
     }
 
     private func results<Input: Sendable, Output: Sendable>(
