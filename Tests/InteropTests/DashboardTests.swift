@@ -64,7 +64,7 @@ extension RealPrograms {
             return try String(contentsOf: file, encoding: .utf8)
         }
 
-        @Test func `of five one is killed, and within 2 s of the member list the page shows it`()
+        @Test func `of five one is stopped, and within 2 s of the member list the page shows it`()
             throws
         {
             let node = try NodeProcess.local("web1", ["--meta", "zone=1a"])
@@ -96,7 +96,9 @@ extension RealPrograms {
             )
 
             try Self.fillCharts(of: node)
-            others[0].program.send(signal: SIGKILL)
+            // Only a member that falls silent is suspect before it is dead.
+            others[0].program.send(signal: SIGSTOP)
+            defer { others[0].program.send(signal: SIGKILL) }
             for state in ["suspect", "dead"] {
                 try node.members("cache1 \(state)") { $0["cache1"]?.state == state }
                 let what = "cache1 \(state)"

@@ -39,7 +39,8 @@ struct Siege: Sendable {
         let node = try NodeProcess.local("node1", arguments + files)
         var watcher: NodeProcess?
         if isWatched {
-            let join = ["--profile", "lan", "--join", node.address]
+            // A lane would be one more descriptor, which opens at some time after the join.
+            let join = ["--profile", "lan", "--no-lanes", "--join", node.address]
             watcher = try NodeProcess.local("node2", join)
             try node.sees(alive: "node1", "node2")
         }
