@@ -2550,6 +2550,7 @@ paths:
       description: >-
         The instance gets no new requests until `resume`, or until the node restarts. The response
         comes when its open requests have ended, or after `timeout`; then `open` is above 0.
+        Before it responds, the node gossips the change for up to a second.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -2587,10 +2588,18 @@ paths:
     post:
       operationId: resumeService
       summary: Put this node's instance back
-      description: The instance has the health of its checks again.
+      description: >-
+        The instance has the health of its checks again. The response comes when it is healthy, or
+        after `timeout` with its present health. Before it responds, the node gossips the change for
+        up to a second.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
+        - name: timeout
+          in: query
+          description: How long to wait for a good check. The default is `30s`.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+          example: 30s
       responses:
         '200':
           description: The instance.

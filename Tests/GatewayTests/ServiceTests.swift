@@ -101,6 +101,35 @@ extension Upstream {
         #expect(try node.served.ask("GET /members?service=api").body.contains(#""members":[]"#))
     }
 
+    @Test func `a resume responds when the instance is healthy again`() async throws {
+        let repairs = Counted()
+        let application = try ScriptedServer { connection, _ in
+            _ = try connection.request()
+            let code = repairs.value == 0 ? 503 : 200
+            try connection.send("HTTP/1.1 \(code) X\r\nContent-Length: 0\r\n\r\n")
+        }
+        let node = try await Station.start("web1")
+        try node.offer(at: application.url, check: "/healthz", every: .milliseconds(10))
+        try node.sees(healths: "failing")
+        let early = try node.served.ask("POST /services/api/resume?timeout=10ms")
+        #expect(try early.decoded(DrainBody.self).instance.health == "failing")
+        #expect(try node.served.ask("POST /services/api/drain").status == 200)
+        let resume = try node.served.open("POST /services/api/resume")
+        try node.sees(healths: "failing")
+        repairs.add(1)
+        #expect(try resume.lastResponse().decoded(DrainBody.self).instance.health == "healthy")
+    }
+
+    @Test func `a state of a later release is not reported as a failure`() async throws {
+        let front = try await Station.start("front")
+        let other = try await Station.start("other", join: [front.node.advertisedAddress])
+        try await other.node.updateMetadata(Array(#"{"pingd.svc":"api:hxyz000000"}"#.utf8))
+        try front.sees(healths: "unknown")
+        let findings = try front.served.ask("GET /status").body
+        #expect(findings.contains("No instance of the service api is known to be healthy."))
+        #expect(!findings.contains(#""severity":"error""#))
+    }
+
     @Test func `each change of an instance is one event`() async throws {
         let node = try await Station.start("web1")
         let events = try EventReader(node.gateway.address, "/events?types=service-update")

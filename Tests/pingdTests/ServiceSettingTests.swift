@@ -19,6 +19,8 @@ import Testing
         (["--service", "a=tcp://a:1", "--service-check", "a=/"], "which has no paths"),
         (["--service", "a=http://a", "--no-lanes"], "leave out --no-lanes"),
         (["--service-domain", "a.test"], "works only with --proxy-listen"),
+        (["--dns", "127.0.0.1:8946"], "is already the address of the API"),
+        (["--bind", "127.0.0.1:53", "--dns", "127.0.0.1:53"], "the address of the gossip"),
         (["--meta", "pingd.svc=a"], "is pingd's own"),
     ])
     func `a wrong service is refused at the start`(_ arguments: [String], _ words: String) throws {

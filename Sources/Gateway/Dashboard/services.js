@@ -25,13 +25,16 @@ const services = (() => {
         ...rest > 0 ? [make("li", { class: "muted" }, `and ${number(rest)} more`)] : []));
   };
 
+  const urgency = ({ healthy, instances }) =>
+    healthy === 0 ? 2 : healthy < instances.length ? 1 : 0;
+
   /* `list` is `null` if the node has not answered; a card that is shown then says so. */
   const show = list => {
     const text = JSON.stringify(list);
     if (text === painted) return;
     painted = text;
     if (list !== null) $("services").hidden = list.length === 0;
-    const downFirst = (list ?? []).toSorted((a, b) => (a.healthy > 0) - (b.healthy > 0));
+    const downFirst = (list ?? []).toSorted((a, b) => urgency(b) - urgency(a));
     const down = downFirst.filter(service => service.healthy === 0).length;
     put($("services-note"), list === null ? "not known" : [
       down > 0 ? `${number(down)} without a healthy instance` : "",

@@ -60,12 +60,8 @@ extension MemberObservation.Fact {
                 + "connections and it answers no ping."
             return [EvidencePart("declaration", by: name, result: "refused", text)]
         case .refuted:
-            return [
-                EvidencePart(
-                    "refutation",
-                    "It refuted the suspicion, so it is alive."
-                )
-            ]
+            // Also true of a member that has restarted, and was never suspect.
+            return [EvidencePart("refutation", "It announced itself again, so it is alive.")]
         case .nameClaimed(let address):
             let text = "Another node, at \(address), uses its name."
             return [EvidencePart("claim", result: address, text)]

@@ -40,7 +40,7 @@ extension Problem {
 
     /// Only other members have the service.
     static func notOwnService(_ service: Service) -> Problem {
-        let members = service.instances.map(\.member.name)
+        let members = service.instances.prefix(Service.namedInstances).map(\.member.name)
         let detail =
             "This node has no instance of \"\(service.name)\"; ask the node of the instance: "
             + "\(members.inWords)."

@@ -41,6 +41,7 @@ final class LocalService: Sendable {
     }
 
     var isDraining: Bool { state.withLock { $0.isDraining } }
+    var isHealthy: Bool { state.withLock { $0.shown == .healthy } }
     /// Requests that are relayed to the application at the moment.
     var open: Int { state.withLock { $0.open } }
 

@@ -13,7 +13,7 @@ import Synchronization
 ///
 /// Only the settings add a service. So no request and no tag makes the node connect to an address.
 final class LocalServices: Sendable {
-    /// How long a node that ends waits until the members have heard that its services drain.
+    /// How long `tellMembers()` waits for the gossip.
     static let announceTimeout: Duration = .seconds(1)
 
     private struct State: Sendable {
@@ -108,6 +108,11 @@ final class LocalServices: Sendable {
         let services = state.withLock { $0.services }
         guard !services.isEmpty else { return }
         for service in services { service.setDraining(true) }
+        await tellMembers()
+    }
+
+    /// Returns when gossip has passed the present states on, or after `announceTimeout`.
+    func tellMembers() async {
         await withCheckedContinuation { continuation in announce { continuation.resume() } }
     }
 

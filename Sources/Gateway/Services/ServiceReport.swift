@@ -92,11 +92,14 @@ extension Service {
         }
         let healths = Set(instances.map(\.health))
         let isIntended = healths.isSubset(of: [.left, .draining, .starting])
+        let isKnown = !healths.contains(.unknown)
         return FindingBody(
             .serviceDown,
-            healths == [.left] ? .note : isIntended ? .warning : .error,
+            healths == [.left] ? .note : isIntended || !isKnown ? .warning : .error,
             since: times.max(),
-            "The service \(name) has no healthy instance.",
+            isKnown
+                ? "The service \(name) has no healthy instance."
+                : "No instance of the service \(name) is known to be healthy.",
             advice: "Start, repair or resume an instance; pingctl services \(name) lists them.",
             evidence: evidence
         )

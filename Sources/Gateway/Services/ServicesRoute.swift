@@ -29,8 +29,10 @@ struct ServicesRoute: Sendable {
 }
 
 /// `POST /services/{name}/drain` and `/resume`: takes this node's instance out, and puts it back.
+///
+/// Both respond when the next step of a rolling restart can follow.
 struct DrainRoute: Sendable {
-    /// The time between two looks at the open requests.
+    /// The time between two looks at the instance.
     private static let pause: Duration = .milliseconds(10)
 
     let roster: Roster
@@ -38,7 +40,7 @@ struct DrainRoute: Sendable {
 
     func add(to router: inout Router) {
         router.on(.post, "/services/{name}/drain", for: .operate, handle: drain)
-        router.on(.post, "/services/{name}/resume", for: .operate, respond: resume)
+        router.on(.post, "/services/{name}/resume", for: .operate, handle: resume)
     }
 
     private func drain(_ request: Request) throws(Problem) -> Handling {
@@ -46,22 +48,32 @@ struct DrainRoute: Sendable {
         try request.requireNoMembers(of: "a drain")
         let service = try service(of: request)
         service.setDraining(true)
-        let end = ContinuousClock.now + timeout
-        return .task(.node(after: timeout, cancelsWork: true)) { () async throws(Problem) in
-            while service.open > 0, service.isDraining, .now < end, !Task.isCancelled {
-                try? await Task.sleep(for: Self.pause)
-            }
-            return try response(service)
-        }
+        return wait(for: service, atMost: timeout) { $0.open == 0 || !$0.isDraining }
     }
 
-    private func resume(_ request: Request) throws(Problem) -> Response {
-        try request.query.allow()
+    private func resume(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(30))
         try request.requireNoMembers(of: "a resume")
         let service = try service(of: request)
         guard !roster.readiness.isLeaving else { throw .leaving }
         service.setDraining(false)
-        return try response(service)
+        return wait(for: service, atMost: timeout) { $0.isHealthy || $0.isDraining }
+    }
+
+    private func wait(
+        for service: LocalService,
+        atMost timeout: Duration,
+        until isSettled: @escaping @Sendable (LocalService) -> Bool
+    ) -> Handling {
+        let end = ContinuousClock.now + timeout
+        let longest = timeout + LocalServices.announceTimeout
+        return .task(.node(after: longest, cancelsWork: true)) { () async throws(Problem) in
+            while !isSettled(service), .now < end, !Task.isCancelled {
+                try? await Task.sleep(for: Self.pause)
+            }
+            await services.tellMembers()
+            return try response(service)
+        }
     }
 
     private func service(of request: Request) throws(Problem) -> LocalService {

@@ -100,7 +100,7 @@ struct DrainCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let body = try InstanceTable.change(name, "drain?timeout=\(wait.text)", wait, node, session)
+        let body = try InstanceTable.change(name, "drain", wait, node, session)
         guard body.instance.health == "draining" else {
             session.console.complain("the instance was put back while it was draining")
             return .no
@@ -116,9 +116,10 @@ struct DrainCommand: NodeCommand {
 struct ResumeCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "resume",
-        abstract: "Puts the node's instance of a service back after a drain.",
+        abstract: "Puts the node's instance of a service back, and waits until it is healthy.",
         discussion: """
-            The instance gets requests as soon as it passes its check.
+            The instance gets requests as soon as it passes its check. If it is not healthy after \
+            --wait, it stays resumed, and the exit code is 2.
 
             EXAMPLES
               pingctl services resume api
@@ -128,6 +129,15 @@ struct ResumeCommand: NodeCommand {
     @Argument(help: ArgumentHelp("Name of the service.", valueName: "service"))
     var name: String
 
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for a good check. (default: 30s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var wait: Duration = .seconds(30)
+
     @OptionGroup(title: "Output")
     var output: OutputOptions
 
@@ -135,8 +145,14 @@ struct ResumeCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        _ = try InstanceTable.change(name, "resume", .zero, node, session)
-        return .done
+        let health = try InstanceTable.change(name, "resume", wait, node, session).instance.health
+        guard health != "healthy" else { return .done }
+        guard health != "draining" else {
+            session.console.complain("the instance was taken out again")
+            return .no
+        }
+        session.console.complain("the instance is resumed, but not healthy after \(wait.text)")
+        return .partly
     }
 }
 
@@ -163,12 +179,13 @@ private enum InstanceTable {
         _ node: GatewayClient,
         _ session: CommandContext
     ) throws(PingctlError) -> DrainBody {
-        let target = "/services/\(PercentEncoding.encode(name))/\(action)"
+        let target = "/services/\(PercentEncoding.encode(name))/\(action)?timeout=\(wait.text)"
         let answer = try node.askRecent(
             target,
             uploading: .nothing,
             for: DrainBody.self,
-            waiting: wait
+            // The node then needs up to a second to tell the members.
+            waiting: wait + .seconds(1)
         )
         let service = ServiceBody(
             name: answer.body.service,

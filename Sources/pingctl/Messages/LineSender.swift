@@ -190,7 +190,7 @@ struct LineSender {
         total.results += results.prefix(Self.resultLimit - total.results.count)
         guard let first = results.first else { return }
         let more = results.count > 1 ? " (and \(results.count - 1) more in its batch)" : ""
-        let reason = first.error ?? "still \(first.status) at the timeout"
+        let reason = first.error ?? "only \(first.status) when the timeout ended"
         progress.clear()
         session.console.complain("line \(first.line ?? 0) to \(first.to): \(reason)\(more)")
     }

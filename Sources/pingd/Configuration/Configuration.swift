@@ -115,6 +115,10 @@ struct Configuration: Sendable {
         }
         // An observer has no node, whose settings could contradict each other.
         guard try observerSettings() == nil else { return }
+        if let dns = dnsAddress, dns.port != 0, dns == bind || .tcp(dns) == http {
+            let owner = dns == bind ? "the gossip" : "the API"
+            throw refuse(["dns"], "\(dns) is already the address of \(owner); use another port")
+        }
         if joinOnce, node.join.isEmpty {
             throw refuse(["join-once"], "there is no node to join; give an address with --join")
         }
