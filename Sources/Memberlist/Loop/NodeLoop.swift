@@ -62,6 +62,7 @@ final class NodeLoop {
     private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
     private var publishedTableVersion: UInt64?
+    private var nameOrder: NameOrder = NameOrder()
     private var versionBase: UInt64
 
     init(
@@ -259,9 +260,8 @@ final class NodeLoop {
         wallClock.follow(
             WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
         )
-        let members = participant.members
-            .sorted { $0.name < $1.name }
-            .map { shown($0) }
+        let table = participant.members
+        let members = nameOrder.slots(of: table).map { shown(table[$0]) }
         published.publish(
             MemberSnapshot(
                 version: versionBase &+ tableVersion,
