@@ -41,13 +41,15 @@ have_logged_death() {
     [[ -z $(grep --files-without-match "member dead.* name=$1\$" "${@:2}") ]]
 }
 
-# Starts all nodes at once; prints the seconds until each has listed all as alive. The kind
-# unwatched is pingd without crash detection.
+# Starts all nodes at once; prints the seconds until each has listed all as alive, or inf if that
+# takes too long. The kind unwatched is pingd without crash detection.
 measure_forming() {
-    local kind=$1 to_http=$cluster_to_http began=$EPOCHREALTIME i
+    local kind=$1 to_http=$cluster_to_http began size i
     [[ $kind != unwatched ]] || { local -x PINGD_NO_CRASH_DETECTION=true; kind=pingd; }
-    for ((i = 0; i < forming; i++)); do run "$kind" "node$i" "$i" "$base"; done
-    python3 scripts/benchmarks/formed.py $((base + to_http)) "$forming"
-    awk -v from="$began" -v to="$EPOCHREALTIME" 'BEGIN { printf "time %.1f\n", to - from }'
-    end_all_nodes
+    for size in $((forming / 2)) "$forming"; do
+        began=$EPOCHREALTIME
+        for ((i = 0; i < size; i++)); do run "$kind" "node$i" "$i" "$base"; done
+        echo "of-$size $(python3 scripts/benchmarks/formed.py $((base + to_http)) "$size" "$began")"
+        end_all_nodes
+    done
 }

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Waits until each of many nodes on loopback has listed all of them as alive.
 
-    formed.py FIRST-HTTP-PORT COUNT
+    formed.py FIRST-HTTP-PORT COUNT START
 
-Asks one node at a time, so that it takes little CPU time from them. Gives up after ten minutes.
+Prints the seconds since START, a Unix time, or inf after two minutes: nodes that have too little
+CPU time suspect each other, which costs them more. Asks one node at a time, to take little of it.
 """
 import sys
 import time
@@ -19,13 +20,14 @@ def lists_all(port: int, count: int) -> bool:
 
 
 def main() -> None:
-    first, count = int(sys.argv[1]), int(sys.argv[2])
-    deadline = time.monotonic() + 600
+    first, count, start = int(sys.argv[1]), int(sys.argv[2]), float(sys.argv[3])
     for port in range(first, first + count):
         while not lists_all(port, count):
-            if time.monotonic() > deadline:
-                sys.exit(f"the node on port {port} does not list all {count} as alive")
+            if time.time() > start + 120:
+                print("inf")
+                return
             time.sleep(0.2)
+    print(f"{time.time() - start:.1f}")
 
 
 main()

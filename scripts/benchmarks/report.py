@@ -44,7 +44,8 @@ FAULTS = {"application": "application killed", "node": "node killed", "rolling":
 ROWS = [
     Row("kill -9 until all of 16 nodes know", "crash", "of-16", "s", "go", ratio_at_most=0.15),
     Row("kill -9 until all of 100 nodes know", "crash", "of-100", "s", "go", ratio_at_most=0.15),
-    Row("500 nodes start at once, until all know all", "forming", "time", "s", "unwatched"),
+    Row("250 nodes start at once, until all know all", "forming", "of-250", "s", "unwatched"),
+    Row("500 nodes start at once, until all know all", "forming", "of-500", "s", "unwatched"),
     Row("start to ready", "start", "time", "ms", "go", at_most=100),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "loop", ratio_at_most=1.1),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "nginx", ratio_at_most=1.05),
@@ -202,7 +203,7 @@ def results(values):
         theirs = values.get((row.measurement, row.peer, row.peer_what or row.what))
         if ours is None or (row.peer and theirs is None):
             continue
-        ratio = ours / theirs if theirs else None
+        ratio = ours / theirs if theirs and math.isfinite(ours + theirs) else None
         numbers = {"ours": ours, "ratio": ratio}
         goals = [(text, numbers[of] is not None and holds(numbers[of]))
                  for text, of, holds in bounds(row, theirs)]
@@ -217,6 +218,8 @@ def results(values):
 def number(value, unit=""):
     if value is None:
         return ""
+    if math.isinf(value):
+        return "given up"
     text = f"{value:,.0f}" if value >= 1000 else f"{value:.3g}"
     return f"{text} {unit}" if unit else text
 
