@@ -575,7 +575,7 @@ paths:
           description: >-
             Send to this number of nearest members, instead of `to`. `meta.role=cache` selects
             members by a tag. Only with `application/octet-stream`.
-          schema: { type: integer, minimum: 1 }
+          schema: { type: integer, format: int64, minimum: 1 }
         - $ref: '#/components/parameters/ChosenService'
         - $ref: '#/components/parameters/ChosenTags'
         - name: reliable
@@ -3086,7 +3086,7 @@ paths:
           in: query
           description: >-
             Also list this many members in `owners`, for replicas; all candidates if there are fewer.
-          schema: { type: integer, minimum: 1 }
+          schema: { type: integer, format: int64, minimum: 1 }
         - $ref: '#/components/parameters/ChosenService'
         - $ref: '#/components/parameters/ChosenTags'
       responses:
@@ -4109,6 +4109,7 @@ components:
           description: Send to the member that owns this key, as in `/owner`, instead of `to`.
         near:
           type: integer
+          format: int64
           minimum: 1
           description: Send to this number of nearest members, instead of `to` or `owner`.
         service:

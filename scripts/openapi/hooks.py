@@ -131,6 +131,10 @@ def before_call(context, case, kwargs):
             case.path_parameters[name] = "nobody"
     if not is_valid(case):
         return
+    # A body that is set is judged again, so leave those alone that the node does not read.
+    reads_json = "application/json" in case.operation.get_request_payload_content_types()
+    if reads_json and isinstance(case.body, dict):
+        case.body = without_zero_fractions(case.body)
     # The same key with another body is refused, as it should be.
     if case.headers and "Idempotency-Key" in case.headers:
         case.headers["Idempotency-Key"] = secrets.token_hex(8)
@@ -166,9 +170,6 @@ def before_call(context, case, kwargs):
     if case.path == "/messages":
         for name in ("after", "key") if "consumer" in case.query else ("lease", "start"):
             case.query.pop(name, None)
-    # To JSON Schema 1.0 is an integer; here one is written without a fraction.
-    if case.path == "/messages/ack" and isinstance(case.body, dict):
-        case.body = {**case.body, "seqs": [int(number) for number in case.body["seqs"]]}
     # Each action has one way to say which key it means.
     if case.path == "/keys" and isinstance(case.body, dict) and "action" in case.body:
         name, key = ("key", KEY) if case.body["action"] == "install" else ("id", "0" * 16)
@@ -208,14 +209,21 @@ def before_call(context, case, kwargs):
     if "owner" in case.body:
         for name in ("near", "meta"):
             case.body.pop(name, None)
-    # To JSON Schema 1.0 is an integer; here one is written without a fraction.
-    if isinstance(case.body.get("value"), float):
-        case.body["value"] = int(case.body["value"])
     if case.path == "/send" and "" in (case.body.get("text"), case.body.get("base64")):
         case.body["reliable"] = False
     if case.body.get("reliable") is False:
         case.body.pop("wait", None)
     keep_lifetime_with_durable(case.body, True)
+
+
+def without_zero_fractions(value):
+    """To JSON Schema 1.0 is an integer; here one is written without a fraction."""
+    if isinstance(value, dict):
+        return {name: without_zero_fractions(part) for name, part in value.items()}
+    if isinstance(value, list):
+        return [without_zero_fractions(part) for part in value]
+    is_whole = isinstance(value, float) and value.is_integer() and abs(value) < 2**64
+    return int(value) if is_whole else value
 
 
 def keep_one_payload(body):
