@@ -67,8 +67,20 @@ package final class RunningProgram: Sendable {
 
     package var hasEnded: Bool { status.value != nil }
 
+    /// Sends a signal; after SIGSTOP, waits until all threads have stopped.
     package func send(signal: Int32) {
         if !hasEnded { Glibc.kill(pid, signal) }
+        // One thread gets the signal, and the others answer requests until it has had its turn.
+        if signal == SIGSTOP { try? eventually("the stop of \(name)") { hasEnded || isStopped } }
+    }
+
+    private var isStopped: Bool {
+        let folder = "/proc/\(pid)/task"
+        let threads = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        return threads.allSatisfy { thread in
+            let text = try? String(contentsOfFile: "\(folder)/\(thread)/status", encoding: .utf8)
+            return text?.contains("State:\tT") ?? false
+        }
     }
 
     /// Sends SIGKILL, and waits until the process has ended.
