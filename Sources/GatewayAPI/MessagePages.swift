@@ -108,7 +108,7 @@ private struct PageReader {
 
     private mutating func message() throws -> (MessageBody, attempt: Int?) {
         var (seq, bytes, attempt, value): (UInt64?, UInt64?, UInt64?, UInt64?)
-        var (time, from, via): (String?, String?, String?)
+        var (time, from, via, topic): (String?, String?, String?, String?)
         var (key, text, base64): (String?, String?, String?)
         try json.enterObject()
         while let name = try json.nextKey() {
@@ -118,6 +118,7 @@ private struct PageReader {
             case "receivedAt": time = try string()
             case "from": from = try string()
             case "via": via = try string()
+            case "topic": topic = try string()
             case "bytes": bytes = try number()
             case "text": text = try string()
             case "base64": base64 = try string()
@@ -131,6 +132,7 @@ private struct PageReader {
         }
         var message = MessageBody(seq: seq, receivedAt: time, from: from, via: via, bytes: size)
         (message.key, message.value, message.text, message.base64) = (key, value, text, base64)
+        message.topic = topic
         return (message, attempt.flatMap { Int(exactly: $0) })
     }
 }

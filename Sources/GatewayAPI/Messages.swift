@@ -12,6 +12,8 @@ package struct MessageBody: APIBody {
     package var from: String?
     /// `stream`, `lane`, `packet` or `local`.
     package var via: String
+    /// The topic that the sender has named.
+    package var topic: String?
     /// Size of the payload.
     package var bytes: Int
     /// The key of a message of the ping/pong game.
@@ -43,6 +45,7 @@ package struct MessageBody: APIBody {
         json.key("from")
         if let from { json.string(from) } else { json.null() }
         json.member("via", via)
+        json.member("topic", topic)
         json.member("bytes", bytes)
         json.member("key", key)
         json.member("value", value)

@@ -72,7 +72,9 @@ package struct EventLog: Equatable, Sendable {
     /// Appends the event of a small message; the first reader renders it.
     package mutating func append(_ entry: InboxPage.Entry) {
         let types = EventTypes(EventType(entry.message))
-        let size = 192 + (entry.message.sender?.utf8.count ?? 0) + 3 * entry.message.payload.count
+        let names: Int =
+            (entry.message.sender?.utf8.count ?? 0) + (entry.message.topic?.utf8.count ?? 0)
+        let size: Int = 192 + names + 3 * entry.message.payload.count
         entries.append(Entry(types: types, content: .message(entry), size: size))
     }
 
@@ -164,7 +166,7 @@ package enum EventType: String, CaseIterable, Sendable {
 
     /// The type of the event for a received message.
     package init(_ message: InboxMessage) {
-        switch message.pingPong?.key {
+        switch message.isPing ? message.pingPong?.key : nil {
         case "ping": self = .ping
         case "pong": self = .pong
         default: self = .message

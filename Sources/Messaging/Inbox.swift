@@ -80,14 +80,18 @@ package struct Inbox: Equatable, Sendable {
     ///   - payloadBytes: the size of all payloads at which the page ends.
     ///   - key: selects the messages of the ping/pong game with this key.
     ///   - withPings: whether to return pings and pongs.
+    ///   - topics: selects the messages with one of these topics; empty for all messages.
     /// - Returns: the page, which is empty if `after` is the latest message.
     package func page(
         after: UInt64?,
         limit: Int,
         payloadBytes: Int,
         key: String? = nil,
-        pings withPings: Bool = true
+        pings withPings: Bool = true,
+        topics: [String] = []
     ) -> InboxPage {
+        // Pings have no topic, so a lost ping is no gap for the reader of a topic.
+        let withPings: Bool = withPings && topics.isEmpty
         let after = after ?? 0
         let oldest = withPings ? self.oldest : messages.oldest ?? next
         // A higher number is from another node, or from before the clock was set back.
@@ -103,6 +107,7 @@ package struct Inbox: Equatable, Sendable {
                 page.next = entry.sequence
                 break
             }
+            guard entry.message.belongs(to: topics) else { continue }
             if let key, entry.message.pingPong?.key != key { continue }
             room -= entry.message.payload.count
             page.entries.append(entry)
@@ -166,26 +171,37 @@ package struct InboxMessage: Equatable, Sendable {
     package var sender: String?
     package var carrier: MessageCarrier
     package var payload: [UInt8]
+    /// The topic that the sender has named; see `TopicName`.
+    package var topic: String?
     /// The payload as a message of the ping/pong game; `nil` for any other payload.
     package var pingPong: PingPongMessage?
     /// Whether this is a ping or a pong, and not an application's message with the same fields.
-    package var isPing: Bool { pingPong?.key == "ping" || pingPong?.key == "pong" }
+    package var isPing: Bool {
+        topic == nil && (pingPong?.key == "ping" || pingPong?.key == "pong")
+    }
 
     package init(
         receivedAtUnixMilliseconds: Int64,
         sender: String?,
         carrier: MessageCarrier,
-        payload: [UInt8]
+        payload: [UInt8],
+        topic: String? = nil
     ) {
         self.receivedAtUnixMilliseconds = receivedAtUnixMilliseconds
         self.sender = sender
         self.carrier = carrier
         self.payload = payload
+        self.topic = topic
         pingPong = PingPongMessage(payload: payload)
     }
 
+    /// Whether the message has one of these topics; true for any message if there are none.
+    package func belongs(to topics: [String]) -> Bool {
+        topics.isEmpty || topic.map(topics.contains) == true
+    }
+
     /// The memory that the message needs, roughly.
-    var size: Int { payload.count + (sender?.utf8.count ?? 0) + 128 }
+    var size: Int { payload.count + (sender?.utf8.count ?? 0) + (topic?.utf8.count ?? 0) + 128 }
 }
 
 /// Consecutive messages of an inbox.

@@ -6,12 +6,13 @@ import Testing
 @testable import Messaging
 
 @Suite(.scoped) struct InboxTests {
-    private static func message(_ text: String) -> InboxMessage {
+    private static func message(_ text: String, topic: String? = nil) -> InboxMessage {
         InboxMessage(
             receivedAtUnixMilliseconds: 1,
             sender: nil,
             carrier: .packet,
-            payload: Array(text.utf8)
+            payload: Array(text.utf8),
+            topic: topic
         )
     }
 
@@ -157,5 +158,31 @@ import Testing
         #expect(
             page(inbox(["a"]), after: after) == InboxPage(next: 1_001, oldest: 1_000, gap: true)
         )
+    }
+
+    @Test func `a reader of topics gets their messages, and continues behind the others`() {
+        var inbox = inbox()
+        for (text, topic) in [("1", "a"), ("2", nil), ("3", "b"), ("4", "c"), ("5", "A")] {
+            inbox.append(Self.message(text, topic: topic))
+        }
+        let page = inbox.page(after: nil, limit: 9, payloadBytes: 99, topics: ["a", "c"])
+        #expect(texts(page) == ["1", "4"])
+        #expect(page.next == 1_005)
+        #expect(texts(self.page(inbox)).count == 5)
+    }
+
+    @Test func `a message with a topic is no ping`() {
+        let message = Self.message(#"{"key":"ping","value":1}"#, topic: "jobs")
+        #expect(!message.isPing)
+        #expect(EventType(message) == .message)
+    }
+
+    @Test func `the name of a topic is 1 to 255 visible ASCII characters`() {
+        for name in ["a", "orders/eu.new", "!~", String(repeating: "x", count: 255)] {
+            #expect(TopicName.isValid(name))
+        }
+        for name in ["", "a b", "a\n", "\u{7F}", "é", String(repeating: "x", count: 256)] {
+            #expect(!TopicName.isValid(name))
+        }
     }
 }

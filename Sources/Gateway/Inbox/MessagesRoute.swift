@@ -215,6 +215,7 @@ extension MessageBody {
             via: message.carrier.rawValue,
             bytes: message.payload.count
         )
+        topic = message.topic
         key = message.pingPong?.key
         value = message.pingPong?.value
         guard withPayload else { return }

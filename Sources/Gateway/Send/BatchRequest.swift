@@ -14,6 +14,7 @@ struct BatchRequest: Sendable {
         var number: Int
         var payload: [UInt8]
         let recipients: SendRecipients
+        let topic: String?
         let reliable: Bool
         let ttl: Duration?
         let followedChoice: String?
@@ -29,7 +30,7 @@ struct BatchRequest: Sendable {
 
     init(_ request: Request) throws(Problem) {
         try Self.checkType(of: request)
-        try request.query.allow("wait", "timeout", "durable", "ttl", "follow")
+        try request.query.allow("wait", "timeout", "durable", "ttl", "follow", "topic")
         let shared = try SendRequest(optionsIn: request.query)
         (wait, timeout, durable) = (shared.wait, shared.timeout, shared.durable)
         var isDurabilityKnown = !request.query.all("durable").isEmpty
@@ -51,6 +52,7 @@ struct BatchRequest: Sendable {
                         number: number,
                         payload: message.payload,
                         recipients: message.recipients,
+                        topic: message.topic,
                         reliable: message.reliable,
                         ttl: message.ttl,
                         followedChoice: message.followedChoice

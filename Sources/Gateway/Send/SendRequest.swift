@@ -10,10 +10,13 @@ import Messaging
 struct SendRequest {
     private static let timeouts = Duration.milliseconds(1) ... .seconds(60)
     private static let lifetimes = Duration.seconds(1) ... .seconds(7 * 24 * 3_600)
-    private static let options = ["reliable", "timeout", "wait", "durable", "ttl", "follow"]
+    private static let options: [String] = [
+        "reliable", "timeout", "wait", "durable", "ttl", "follow", "topic",
+    ]
 
     private(set) var payload: [UInt8] = []
     private(set) var recipients = SendRecipients.members(.everyoneElse)
+    private(set) var topic: String?
     private(set) var reliable = true
     private(set) var timeout: Duration = .seconds(10)
     /// How far the client wants the message to be followed, if it says so.
@@ -156,10 +159,19 @@ struct SendRequest {
             }
         case "durable": durable = try bool()
         case "follow": follows = try bool()
+        case "topic": topic = try Self.topic(try text())
         case "ttl": ttl = try .read(try text(), field: "ttl", in: Self.lifetimes, example: "1h")
         default: return false
         }
         return true
+    }
+
+    /// Refuses a text that is not the name of a topic.
+    static func topic(_ text: String) throws(Problem) -> String {
+        guard TopicName.isValid(text) else {
+            throw .invalidRequest(field: "topic", reason: "topic must be \(TopicName.rule).")
+        }
+        return text
     }
 
     static func timeout(_ text: String) throws(Problem) -> Duration {
@@ -186,6 +198,12 @@ struct SendRequest {
             throw .invalidRequest(
                 field: "ttl",
                 reason: "ttl works only for durable messages; add durable: true."
+            )
+        }
+        if !reliable, topic != nil {
+            throw .invalidRequest(
+                field: "topic",
+                reason: "A packet cannot carry a topic; leave out topic or reliable: false."
             )
         }
         if follows { try checkFollowing() }
