@@ -8,7 +8,7 @@ import Testing
 ///
 /// `scripts/check-api` asks a running node whether it behaves as the description of 0.1.0 says.
 @Suite(.scoped) struct DescriptionTests {
-    @Test(arguments: ["openapi.yaml", "openapi-0.2.0.yaml"])
+    @Test(arguments: ["openapi.yaml", "openapi-0.2.0.yaml", "openapi-0.3.0.yaml"])
     func `every path, parameter, status, property and value that was released is described`(
         record: String
     ) throws {
@@ -28,7 +28,9 @@ import Testing
 /// be one. Bounds and patterns do not count either, since they may widen.
 struct APIPromises {
     /// The schemas of what events tell, which no operation refers to.
-    private static let eventData = ["MemberEvent", "Message", "Receipt", "Gap", "UserEvent"]
+    private static let eventData = [
+        "MemberEvent", "Message", "Receipt", "Gap", "UserEvent", "ServiceEvent",
+    ]
 
     private(set) var lines: Set<String> = []
     private let components: [String: Any]

@@ -9,6 +9,8 @@ import Testing
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
     static let formats = ["journal-v1", "journal-v2", "journal-v3"]
+    /// Of format 3, as 0.3.0 wrote it.
+    private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
 
     private static func expectSame(
@@ -113,6 +115,71 @@ import Testing
         )
         #expect(former.state == "dead" && former.cause == "process-ended")
         try node.stop()
+    }
+
+    @Test func `the open leases of a released journal stay open, and acknowledged ones stay done`()
+        throws
+    {
+        let journal = try ReleasedJournal(Self.batches)
+        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        try Self.expectSame(
+            node.ask("GET /messages?limit=1000"),
+            as: "\(Self.batches)/messages.json"
+        )
+        try Self.expectSame(node.ask("GET /consumers"), as: "\(Self.batches)/consumers.json")
+        let page = try node.ask("GET /messages?consumer=mail&lease=1m&limit=1000")
+        #expect(try page.decoded(Lease.self).messages.map(\.text) == (7...12).map { "job \($0)" })
+        let leased = try Lease(Released.data("\(Self.batches)/leased.json")).messages.map(\.seq)
+        let answer = try node.ask(
+            "POST /messages/ack",
+            body: #"{"consumer":"mail","seqs":\#(leased)}"#
+        )
+        #expect(
+            try answer.decoded(AckResult.self)
+                == AckResult(acknowledged: 4, unknown: [leased[1], leased[3]])
+        )
+        try node.stop()
+    }
+
+    @Test func `the waiting batches of a released journal arrive once, whoever repeats them`()
+        throws
+    {
+        let port = TestPort.next()
+        let journal = try ReleasedJournal(Self.batches, member: "127.0.0.1:\(port)")
+        let one = try NodeProcess("one", ["--data-dir", journal.path])
+        let id = try SentMessage(Released.data("\(Self.batches)/batch.json")).id
+        try Self.expectSame(one.ask("GET /send/\(id).5"), as: "\(Self.batches)/line-5.json")
+        let two = try NodeProcess("two", ["--join", one.address], port: port)
+        try one.wait(forMembers: 2)
+        let batch = try one.ask(
+            "POST /send/batch?durable=true&ttl=168h",
+            fields: ["Content-Type: application/x-ndjson", "Idempotency-Key: b1"],
+            body: (1...5).map { #"{"to":"two","text":"batch \#($0)"}"# + "\n" }.joined()
+        )
+        try Self.expectSame(batch, as: "\(Self.batches)/batch.json", status: 202)
+        // Today's pingctl finds the batches that the released one has sent of this file.
+        let lines: [String] = (1...2_003).map { "\($0)" }
+        let file = try Temporary.folder().appending(path: "lines")
+        try Data((lines.joined(separator: "\n") + "\n").utf8).write(to: file)
+        let outcome = try TestProgram("pingctl").run([
+            "send", "--url", one.url, "--to", "two", "--lines", "--file", file.path(),
+            "--durable", "--ttl", "168h", "--idempotency-key", "file", "-o", "json",
+        ])
+        #expect(outcome.status == 0, "\(outcome.errors)")
+        #expect(outcome.output.contains(#""replayed":2003"#))
+        let last = try one.ask("POST /send", body: #"{"to":"two","text":"last","durable":true}"#)
+        #expect(last.status == 202)
+        var texts: [String?] = []
+        var after: UInt64 = 0
+        while texts.last != "last" {
+            let page = try two.ask("GET /messages?wait=30s&limit=1000&after=\(after)")
+                .decoded(Lease.self)
+            after = try #require(page.messages.last, "only \(texts.count) came").seq
+            texts += page.messages.map(\.text)
+        }
+        #expect(texts == (1...5).map { "batch \($0)" } + lines + ["last"])
+        try one.stop()
+        try two.stop()
     }
 
     /// What is read here of a member; the copy of the journal has it die later.

@@ -6,6 +6,7 @@ import HTTPServer
 import Logging
 import Memberlist
 import Reactor
+import TestNodes
 import TestSupport
 import Testing
 
@@ -153,17 +154,22 @@ import Testing
         }
     }
 
-    @Test func `today's node and a released one relay requests for each other`() async throws {
+    /// An application that answers `POST /app/echo` with what it has got.
+    private static func application() throws -> Server {
         var router = Router()
         router.on(.post, "/app/echo", for: .open) { request, _ in
             let seen = "\(request.rawQuery ?? "") \(request.fields["X-Note"] ?? "") "
             return .now(Response(fields: ["ETag": "\"1\""], body: seen.utf8 + request.body))
         }
-        let application = try Server.start(
+        return try Server.start(
             ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
             router: router,
             logger: .silent
         )
+    }
+
+    @Test func `today's node and a released one relay requests for each other`() async throws {
+        let application = try Self.application()
         defer { application.beginShutdown(grace: .zero) }
         let arguments = [
             "--upstream", "http://\(application.boundAddress)", "--proxy-path", "/app",
@@ -180,6 +186,45 @@ import Testing
                 has: #"{"code":"proxy-not-allowed"}"#
             )
         }
+    }
+
+    @Test func `today's node and a released one reach each other's services`() async throws {
+        let application = try Self.application()
+        defer { application.beginShutdown(grace: .zero) }
+        let arguments = ["--service", "api=http://\(application.boundAddress)"]
+        try await MixedCluster.run("service", of: "pingd.service", callee: arguments) { cluster in
+            let metadata = #"{"pingd.svc":"api:hfit3n1x0a","pingd":{"v":1}}"#
+            try await cluster.front.updateMetadata(Array(metadata.utf8), timeout: .seconds(60))
+            for node in [cluster.caller, cluster.callee] {
+                try eventually("\(node.name) to know a healthy instance") {
+                    try node.ask("GET /members?service=api").body.contains("api:hfit")
+                }
+            }
+            func ask() throws -> TestResponse {
+                try cluster.caller.ask(
+                    "POST /services/api/proxy/app/echo?a=1",
+                    fields: ["X-Request-Id: r1", "X-Note: note"],
+                    body: "hello"
+                )
+            }
+            #expect(try ask().body == "a=1 note hello")
+            // The caller does not hear of the drain, so the callee has to refuse.
+            _ = try TestProgram("pingctl")
+                .run(["services", "drain", "api", "--url", cluster.callee.url])
+            #expect(try ask().status >= 502)
+        }
+    }
+
+    /// `FormTests` have the bytes of trials, whose numbers differ with each measurement.
+    @Test func `today's node tests its links for a released one`() async throws {
+        let node = try NodeProcess("one")
+        let peer = try await Node.forTest("released") { ($0.profile, $0.lanes) = (.lan, true) }
+        try #require(await peer.join([node.address]).contacted == 1)
+        try node.wait(forMembers: 2)
+        let call: [UInt8] = [0, 0x07, 0xD0] + [8] + "released".utf8 + [8] + "stranger".utf8
+        let reply = try await peer.call("pingd.test", of: "one", body: call, timeout: .seconds(60))
+        #expect(reply.count == 30 && reply[0] > 0)
+        #expect(reply.suffix(15) == Array(repeating: 0, count: 9) + Array(repeating: 255, count: 6))
     }
 
     /// Covers the frames that a whole request and its response do not have.

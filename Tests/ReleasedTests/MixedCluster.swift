@@ -22,6 +22,8 @@ struct MixedCluster {
     let callee: NodeProcess
     /// The node `released` beside `callee`, for calls that prepare a test.
     let peer: Node
+    /// The node `released` beside `caller`.
+    let front: Node
 
     /// The gossip key of all nodes.
     private static let key = [UInt8](0..<16)
@@ -47,7 +49,7 @@ struct MixedCluster {
         let (front, back) = (try await member(beside: caller), try await member(beside: callee))
         let relay = CallRelay(released, to: back)
         try front.serve(method) { try await relay.answer($0) }
-        try await body(MixedCluster(caller: caller, callee: callee, peer: back))
+        try await body(MixedCluster(caller: caller, callee: callee, peer: back, front: front))
         // A node that stops in order ends its events with an entry that released nodes ignore.
         if method == "pingd.event" { caller.program.kill() } else { try caller.stop() }
         let calls = await relay.calls

@@ -140,12 +140,14 @@ import Testing
             "PEER": peer.address, "NOBODY": TestPort.address(),
             "SILENT": "127.0.0.1:\(silent.listener.port)",
             "CALM": calm.url, "AILING": ailing.url, "FOLDER": folder.path(),
+            "LABEL": TestLabel.text,
         ]
         for line in try Released.lines("exit-codes.txt") {
             let words = line.split(separator: " ", maxSplits: 1)
             let outcome = try TestProgram(path: "/bin/sh")
                 .run(["-c", String(words[1])], environment: environment)
-            #expect("\(outcome.status)" == words[0], "\(words[1])\n\(outcome.errors)")
+            let said: Comment = "\(words[1])\n\(outcome.output)\(outcome.errors)"
+            #expect("\(outcome.status)" == words[0], said)
         }
         for running in [node, peer, calm, ailing] { try running.stop() }
     }

@@ -63,6 +63,7 @@ private struct SymbolGraph: Decodable {
 
         var line: String {
             let declaration = declarationFragments.map(\.spelling).joined()
+                .trimmingCharacters(in: .newlines)
             let parent = pathComponents.dropLast().joined(separator: ".")
             return parent.isEmpty ? declaration : "\(parent): \(declaration)"
         }

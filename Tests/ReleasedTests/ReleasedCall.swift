@@ -61,10 +61,10 @@ struct ReleasedCall: Sendable {
             let line = reply.prefix { $0 != 0x0A }
             let isJSON = !line.escaped.hasSuffix("metrics")
             return (line.escaped, isJSON ? Data(reply.dropFirst(line.count + 1)) : nil)
-        case "pingd.proxy" where reply.first == 5:
+        case "pingd.proxy" where reply.first == 5, "pingd.service" where reply.first == 5:
             // A refusal has its type, its length, its code and a sentence.
             return ((reply.prefix(1) + reply.dropFirst(5).prefix(1)).escaped, nil)
-        case "pingd.proxy":
+        case "pingd.proxy", "pingd.service":
             return (
                 reply.escaped.replacing(#/\w{3}, \d\d \w{3} [\d :]{13} GMT/#, with: "DATE"), nil
             )

@@ -164,3 +164,29 @@ http-allow: read,send
 http-origin: https://console.example.com
 proxy-keep-host: no
 proxy-listen: apps.example
+---
+dns: 127.0.0.1:0
+dns-domain: cluster.internal
+service: [api=http://127.0.0.1:3000, db=tcp://127.0.0.1:5432]
+service-check: api=/healthz
+service-check-interval: 1.5s
+service-domain: [apps.example]
+proxy-listen: 127.0.0.1:0
+relay-broadcasts: true
+no-crash-detection: true
+keep-dead: 3d
+inbox-bytes: 64MiB
+---
+service:
+  api: http://127.0.0.1:3000
+service-check:
+  api: /healthz
+---
+observe: [127.0.0.1:7946, 127.0.0.1:7947]
+observe-kind: loki
+observe-interval: 30s
+observe-heartbeat-timeout: 0s
+observe-tls-ca: FOLDER/tls/ca.pem
+observe-tls-cert: FOLDER/tls/n.pem
+observe-tls-key: FOLDER/tls/n.pem
+observe-tls-server-name: n

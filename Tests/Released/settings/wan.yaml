@@ -11,6 +11,8 @@ delivery-attempts: 5
 disable-tcp-pings-for-node:
 disable-tcp-pings: false
 discover:
+dns-domain: pingd
+dns:
 gossip-interval: 500ms
 gossip-nodes: 4
 gossip-to-the-dead-time: 1m
@@ -51,10 +53,19 @@ log-level: info
 meta:
 name: node1
 no-compression: false
+no-crash-detection: false
 no-lanes: false
 no-pong: false
 no-verify-incoming: false
 no-verify-outgoing: false
+observe-heartbeat-timeout: 1m
+observe-interval: 10s
+observe-kind:
+observe-tls-ca:
+observe-tls-cert:
+observe-tls-key:
+observe-tls-server-name:
+observe:
 ping:
 probe-interval: 5s
 probe-timeout: 3s
@@ -68,10 +79,15 @@ proxy-timeout: 1m
 push-pull-interval: 1m
 receive-buffer-bytes: 2097152
 reconnect-timeout: 24h
+relay-broadcasts: false
 require-node-names: false
 retransmit-mult: 4
 send-buffer-bytes:
 serf: false
+service-check-interval: 1s
+service-check:
+service-domain:
+service:
 skip-inbound-label-check: false
 suspicion-max-timeout-mult: 6
 suspicion-mult: 6

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Inspection
+import LinkDiagnosis
+import ServiceRouting
+import TestSupport
+import Testing
+
+@testable import Gateway
+
+/// Small forms that nodes and scripts of a released version read: tags, entries and codes.
+@Suite(.scoped) struct FormTests {
+    @Test func `the tag of services is written and read as it was released`() throws {
+        let (api, db) = (try #require(ServiceName("api")), try #require(ServiceName("db-2")))
+        func offer(
+            _ state: ServiceState,
+            _ name: ServiceName? = nil,
+            _ scheme: ServiceOffer.Scheme = .http,
+            at endpoint: ServiceOffer.Endpoint? = nil
+        ) -> ServiceOffer {
+            ServiceOffer(
+                name ?? api,
+                scheme: scheme,
+                endpoint: endpoint,
+                state: state,
+                sinceUnixSeconds: 1_798_370_963
+            )
+        }
+        let forms: [String: [ServiceOffer]] = [
+            "starting": [offer(.starting)],
+            "healthy": [offer(.healthy)],
+            "draining": [offer(.draining)],
+            "refused": [offer(.failing(.refused))],
+            "timeout": [offer(.failing(.timeout))],
+            "broken": [offer(.failing(.broken))],
+            "status": [offer(.failing(.status(503)))],
+            "https with a host": [offer(.healthy, api, .https, at: .init(host: "::1", port: 443))],
+            "two": [offer(.healthy), offer(.healthy, db, .tcp, at: .init(port: 5_432))],
+        ]
+        var lines: [String] = []
+        for (name, offers) in forms {
+            let value: String = try #require(ServiceTag.value(of: offers))
+            #expect(ServiceTag.offers(in: value) == offers)
+            lines.append("\(name): \(ServiceTag.name)=\(value)")
+        }
+        try Released.expectKept("service-tag.txt", in: lines)
+    }
+
+    @Test func `the requests and trials of the doctor have the bytes that were released`() throws {
+        var lines: [String] = []
+        for isThorough in [false, true] {
+            let request = TrialRequest(["one", "two"], isThorough: isThorough, limit: .seconds(2))
+            #expect(TrialRequest(request.encoded) == request)
+            lines.append("call, \(isThorough ? "second" : "first"): \(request.encoded.escaped)")
+        }
+        var changes: [String: (inout LinkTrial) -> Void] = [
+            "small": { $0.small = PacketTally(sent: 24, lost: 1) },
+            "large": { $0.large = PacketTally(sent: 4, lost: 2) },
+            "segments": { $0.segments = PacketTally(sent: 64, lost: 3) },
+            "bulk": { $0.bulk = .answered },
+            "heard": { $0.isHeard = true },
+            "stalled": { $0.isStalled = true },
+            "late": { $0.connectsLate = true },
+            "UDP time": { $0.roundTrip = .microseconds(0x01_0203) },
+            "TCP time": { $0.connectionRoundTrip = .microseconds(0x01_0203) },
+        ]
+        for result in ConnectionResult.allCases {
+            changes["connection \(result.rawValue)"] = { $0.connection = result }
+        }
+        for (name, change) in changes {
+            var trial = LinkTrial()
+            change(&trial)
+            #expect(LinkTrial(trial.encoded) == trial)
+            lines.append("trial, \(name): \(trial.encoded.escaped)")
+        }
+        try Released.expectKept("methods/test-forms.txt", in: lines)
+    }
+
+    @Test func `the entries between events have the bytes that were released`() throws {
+        let entries: [String: EventEntry] = [
+            "restarted": .restarted(after: 0x0102_0304_0506_0708), "dropped": .dropped,
+            "ended": .ended,
+        ]
+        for entry in entries.values { #expect(EventEntry(entry.bytes) == entry) }
+        try Released.expectKept(
+            "methods/event-entries.txt",
+            in: entries.map { "\($0): \($1.bytes.escaped)" }
+        )
+    }
+
+    @Test func `findings have the codes that were released`() throws {
+        try Released.expectKept(
+            "findings.txt",
+            in: SurveyCode.allCases.map { "inspect: \($0.rawValue)" }
+                + FindingCode.everyCode.map { "status and doctor: \($0)" }
+        )
+    }
+}
