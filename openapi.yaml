@@ -542,9 +542,11 @@ paths:
 
         **`wait`** sets how far each copy must come before the response. `sent` means that the
         recipient's operating system has received every byte. `delivered` means that the recipient
-        has stored the message. Only members with lanes can confirm that (`confirmable`); for other
-        members, `sent` is final. If copies are still in progress at the timeout, the status is 202,
-        and `pending` counts them. `GET /send/{id}` and `receipt` events report later changes.
+        has stored the message. Only this node and members with lanes can confirm that
+        (`confirmable`); for other members, `sent` is final. A lane carries messages of up to 1 MiB,
+        so `delivered` refuses a larger one for a member with lanes. If copies are still in progress
+        at the timeout, the status is 202, and `pending` counts them. `GET /send/{id}` and `receipt`
+        events report later changes.
 
         **`Idempotency-Key`** makes retries safe. If the same request comes again, it gets the first
         response with `Idempotency-Replayed: true`, and nothing is sent twice.
@@ -578,6 +580,10 @@ paths:
           schema: { type: integer, format: int64, minimum: 1 }
         - $ref: '#/components/parameters/ChosenService'
         - $ref: '#/components/parameters/ChosenTags'
+        - name: topic
+          in: query
+          description: As `topic` in a JSON body. Only with `application/octet-stream`.
+          schema: { $ref: '#/components/schemas/Topic' }
         - name: reliable
           in: query
           description: >-
@@ -708,7 +714,8 @@ paths:
                 members: [node2]
         '413':
           description: >-
-            `payload-too-large`: the payload does not fit into one packet or stream.
+            `payload-too-large`: the payload does not fit into one packet or stream, or into a lane
+            if it needs one for its topic or its confirmation.
             `body-too-large`: the body is too large. `limit` is the number of bytes that fit.
           content:
             application/problem+json:
@@ -842,6 +849,10 @@ paths:
           in: query
           description: The value of `follow` for the lines that do not have it.
           schema: { type: boolean }
+        - name: topic
+          in: query
+          description: The topic of the lines that have none.
+          schema: { $ref: '#/components/schemas/Topic' }
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         description: >-
@@ -3914,6 +3925,14 @@ components:
       type: string
       pattern: '^0{0,4}([1-9][0-9]{3,7}ms|[1-5][0-9]{8}ms|60[0-3][0-9]{6}ms|[1-9][0-9]{0,4}s|[1-5][0-9]{5}s|60[0-3][0-9]{3}s|604[0-7][0-9]{2}s|604800s|[1-9][0-9]{0,2}m|[1-9][0-9]{3}m|100[0-7][0-9]m|10080m|[1-9][0-9]?h|1[0-5][0-9]h|16[0-8]h)$'
       example: 1h
+    Topic:
+      description: >-
+        A name by which applications that share a node tell their messages apart: 1 to 255 visible
+        ASCII characters without spaces. A message with a topic may have 1 MiB, and `reliable` must
+        not be false. Members without lanes, and pingd up to 0.3.0, get only the payload.
+      type: string
+      pattern: '^[!-~]{1,255}$'
+      example: jobs
     SendWait:
       type: string
       enum: [sent, delivered]
@@ -4147,6 +4166,7 @@ components:
           contentEncoding: base64
           pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$'
           description: The payload is these bytes.
+        topic: { $ref: '#/components/schemas/Topic' }
         reliable:
           type: boolean
           default: true
@@ -4201,6 +4221,7 @@ components:
             - node-stopped
             - expired
             - given-up
+            - no-lane
     SendResult:
       type: object
       required: [id, sent, failed, results]
@@ -4607,6 +4628,7 @@ components:
           type: string
           enum: [stream, lane, packet, local]
           description: '`packet` for best-effort messages and gossip.'
+        topic: { $ref: '#/components/schemas/Topic' }
         bytes: { type: integer, minimum: 0, description: Size of the payload. }
         key: { type: string, description: Only in messages of the ping/pong demo. }
         value:

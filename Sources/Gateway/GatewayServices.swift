@@ -108,6 +108,7 @@ package final class GatewayServices: NodeDelegate {
     package var pingPong: PingPongSettings? { parts.pingPong }
     package var acknowledgesMessages: Bool { parts.feed.acknowledgesMessages }
     package var hasRoomForMessages: Bool { parts.feed.hasRoomForMessages }
+    package var confirmsOwnMessages: Bool { true }
 
     package func storedPosition(of peer: String) -> LanePosition? { parts.feed.accepted(of: peer) }
 
@@ -124,6 +125,13 @@ package final class GatewayServices: NodeDelegate {
     }
 
     package func receive(together arrivals: LaneArrivals) { parts.feed.take(arrivals) }
+
+    package func receive(
+        own messages: [ReceivedMessage],
+        _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
+    ) -> OwnMessageStorage {
+        parts.feed.take(own: messages, completion)
+    }
 
     package func didPublish() {
         roster.nodeHasPublished()

@@ -87,7 +87,7 @@ struct LaneDriver: ~Copyable {
         }
         driver.take()
         _ = try? driver.lane.send([UInt8](repeating: 7, count: 100_000))
-        _ = try? driver.lane.send([7])
+        _ = try? driver.lane.send([7], topic: "t")
         let call = try? driver.lane.call(
             "m",
             body: [1],
@@ -118,7 +118,7 @@ struct LaneDriver: ~Copyable {
     private mutating func answer() {
         for event in record.events {
             switch event {
-            case .message(let receipt, _): lane.accept(through: receipt)
+            case .message(let receipt, _, _): lane.accept(through: receipt)
             case .call(let call):
                 let isStreamed = call.isStreamed && call.number % 2 == 0
                 try? lane.reply(to: call.number, body: call.body, isStreamed: isStreamed)

@@ -26,6 +26,9 @@ enum LaneProperties {
             let single = try LaneDriver.run(records.map { [$0] })
             try hold(single == whole, "byte by byte: \(single.events), whole: \(whole.events)")
         }
+        for case .message(_, _, let topic?) in whole.events {
+            try hold(TopicName.isValid(topic), "a message has the topic \(topic)")
+        }
         try checkOutput(whole.output)
     }
 

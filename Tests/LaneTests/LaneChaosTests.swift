@@ -78,11 +78,11 @@ import Testing
     }
 
     private func accept(_ events: [LaneEvent], _ node: LaneNode) -> [LaneEvent] {
-        for case .message(let receipt, _) in events { node.lane.accept(through: receipt) }
+        for case .message(let receipt, _, _) in events { node.lane.accept(through: receipt) }
         return events
     }
 
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let bytes) = $0 { bytes } else { nil } }
+        events.compactMap { if case .message(_, let bytes, _) = $0 { bytes } else { nil } }
     }
 }

@@ -68,6 +68,8 @@ import WireSecurity
             (.frameMalformed(.acknowledgement), record(frame(0x01, [0]))),
             (.frameMalformed(.credit), record(frame(0x02, eight(1)))),
             (.frameMalformed(.close), record(frame(0x05, [0]))),
+            (.frameMalformed(.topic), record(frame(0x90, [0x61, 0x20]))),
+            (.frameMalformed(.topic), record(frame(0x90, [UInt8](repeating: 0x61, count: 256)))),
             (.gap(expected: 1, number: 2), record(numbered(0x10, 2, [1]))),
             (.acknowledgedUnsent(1), record(frame(0x01, eight(1)))),
             (.acknowledgedUnsent(.max), record(frame(0x01, eight(.max)))),

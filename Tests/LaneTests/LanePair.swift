@@ -84,7 +84,7 @@ final class LanePair {
         while start < bytes.count {
             let end = start + min(pieceBytes, bytes.count - start)
             let news = receiver.receive([UInt8](bytes[start..<end]), at: now)
-            for case .message(let receipt, _) in news {
+            for case .message(let receipt, _, _) in news {
                 receiver.node.lane.accept(through: receipt)
             }
             events += news

@@ -13,6 +13,11 @@ final class LanePlayer {
         let life: Int
         let number: Int
 
+        /// The same for some messages in a row, of any length, and none for others.
+        var topic: String? {
+            [nil, "a", String(repeating: "b", count: TopicName.byteLimit), "c"][number / 3 % 4]
+        }
+
         func bytes(filler: Int) -> [UInt8] {
             (0..<4).map { UInt8(truncatingIfNeeded: life >> (24 - 8 * $0)) }
                 + (0..<5).map { UInt8(truncatingIfNeeded: number >> (32 - 8 * $0)) }
@@ -94,7 +99,7 @@ final class LanePlayer {
         let filler = random.index(below: 1 + sizes[random.index(below: sizes.count)])
         let saying = Saying(life: life, number: said + 1)
         do {
-            numbers.append(try node.lane.send(saying.bytes(filler: filler)))
+            numbers.append(try node.lane.send(saying.bytes(filler: filler), topic: saying.topic))
             said += 1
         } catch {
             if error != .full { fail("a message is refused: \(error)") }
@@ -158,7 +163,7 @@ final class LanePlayer {
 
     func hear(_ event: LaneEvent, from peer: LanePlayer, at now: Instant) {
         switch event {
-        case .message(let receipt, let bytes): hear(receipt, bytes)
+        case .message(let receipt, let bytes, let topic): hear(receipt, bytes, topic)
         case .accepted(let number): hear(accepted: number, by: peer)
         case .call(let call): hear(call)
         case .reply(let reply): hear(reply)
@@ -172,8 +177,9 @@ final class LanePlayer {
         }
     }
 
-    private func hear(_ receipt: LanePosition, _ bytes: [UInt8]) {
+    private func hear(_ receipt: LanePosition, _ bytes: [UInt8], _ topic: String?) {
         guard let saying = Saying(bytes) else { return fail("a message was changed") }
+        if topic != saying.topic { fail("message \(saying.number) has another topic") }
         let last = heard[saying.life]
         let heldAlready = held[saying.life] ?? 0
         if let last {

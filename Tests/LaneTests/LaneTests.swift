@@ -9,7 +9,7 @@ import Wire
 /// What two nodes hear of each other over a lane.
 @Suite(.scoped) struct LaneTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let bytes) = $0 { bytes } else { nil } }
+        events.compactMap { if case .message(_, let bytes, _) = $0 { bytes } else { nil } }
     }
 
     private func receipt(_ number: UInt64, _ sender: LaneNode) -> LanePosition {
@@ -244,7 +244,7 @@ import Wire
 /// What is taken back before it was said, and what a node says of its lanes.
 @Suite(.scoped) struct LaneWithdrawalTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let payload) = $0 { payload } else { nil } }
+        events.compactMap { if case .message(_, let payload, _) = $0 { payload } else { nil } }
     }
 
     @Test func `what was never written can be taken back, whole, and nothing else`() throws {

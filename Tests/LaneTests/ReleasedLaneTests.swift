@@ -153,7 +153,7 @@ private final class ReleasedTalk {
         let name = endpoint === dialler ? "a" : "b"
         for event in events {
             switch event {
-            case .message(let place, let bytes):
+            case .message(let place, let bytes, _):
                 endpoint.node.lane.accept(through: place)
                 heard.append("\(name): \(String(decoding: bytes, as: UTF8.self))")
             case .call(let call): heard.append("\(name): \(call.method) \(call.body)")

@@ -204,7 +204,9 @@ def lane():
     body = bytes.fromhex("14000013" "0000000000000002" "0000000000000001" "00" "0102")
     answer = bytes.fromhex("13000014" "0000000000000001" "8000000000000001" "01" "0000" "05")
     end = bytes.fromhex("14000012" "0000000000000002" "8000000000000001" "01" "06")
-    for frames in [call + body, call + body + body, answer + end, call + answer]:
+    # A message with a topic, and the end of that topic.
+    topic = bytes.fromhex("90000002" "6162" "10000009" "0000000000000001" "07" "90000000")
+    for frames in [call + body, call + body + body, answer + end, call + answer, topic]:
         yield b"\x11\x02" + frames
         yield b"\x77\x01" + len(frames).to_bytes(4, "big") + frames
     for case in vectors["conversations"]:

@@ -239,9 +239,10 @@ def keep_one_payload(body):
 
 
 def keep_lifetime_with_durable(fields, yes):
-    """Only what is durable has a lifetime, and no packet is."""
+    """Only what is durable has a lifetime, and no packet is durable or has a topic."""
     if fields.get("reliable") in (False, "false"):
         fields.pop("durable", None)
+        fields.pop("topic", None)
     if fields.get("durable") != yes:
         fields.pop("ttl", None)
     # Only a durable message for an owner follows its key.

@@ -52,6 +52,13 @@ extension Problem {
         return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
     }
 
+    static func tooLargeToConfirm(limit: Int) -> Problem {
+        let detail: String =
+            "The message is larger than \(limit) bytes, the most that a member can confirm; split "
+            + "it, or use wait: sent."
+        return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+    }
+
     /// The queue of messages is full.
     static let overloaded = Problem(
         .tooManyRequests,

@@ -140,12 +140,7 @@ package final class Feed: Sendable {
         case .received(let received, let isGossip, let acknowledgement):
             let isRepeated = isGossip && isRepeat(received)
             guard !isRepeated else { return }
-            let message = InboxMessage(
-                receivedAtUnixMilliseconds: now,
-                sender: received.sender,
-                carrier: MessageCarrier(received.path),
-                payload: received.payload
-            )
+            let message: InboxMessage = InboxMessage(received, atUnixMilliseconds: now)
             if let inboxStore {
                 inboxStore.store(message, acknowledgement)
             } else {
@@ -158,20 +153,30 @@ package final class Feed: Sendable {
     /// Adds messages that have come over a lane together.
     func take(_ arrivals: LaneArrivals) {
         let now = WallClock.microseconds / 1_000
-        func message(_ payload: [UInt8]) -> InboxMessage {
-            InboxMessage(
-                receivedAtUnixMilliseconds: now,
-                sender: arrivals.sender,
-                carrier: .lane,
-                payload: payload
-            )
+        func message(_ arrival: LaneArrivals.Message) -> InboxMessage {
+            InboxMessage(arrival, from: arrivals.sender, atUnixMilliseconds: now)
         }
         if let inboxStore { return inboxStore.store(arrivals, message) }
         show(
             arrivals.messages.map {
-                InboxPage.Entry(sequence: Self.unnumbered, message: message($0.payload))
+                InboxPage.Entry(sequence: Self.unnumbered, message: message($0))
             }
         )
+    }
+
+    /// Adds messages that the node has sent to itself; see `NodeDelegate.receive(own:_:)`.
+    func take(
+        own received: [ReceivedMessage],
+        _ completion: @escaping InboxStore.Completion
+    ) -> OwnMessageStorage {
+        let now: Int64 = WallClock.microseconds / 1_000
+        let messages: [InboxMessage] = received.map { InboxMessage($0, atUnixMilliseconds: now) }
+        guard let inboxStore else {
+            show(messages.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0) })
+            return .stored
+        }
+        if inboxStore.store(own: messages, completion) { return .pending }
+        return .refused(trouble?.canGoOn == false ? .unconfirmed : .overloaded)
     }
 
     /// Adds an event that is neither about a member nor a message.
@@ -369,32 +374,5 @@ package final class Feed: Sendable {
         let stored = journal?.statistics
         return state.withLock { Readings(Self.metrics, of: ($0, stored)) }
             + (inboxStore?.readings ?? InboxStore.noReadings)
-    }
-}
-
-extension MessageCarrier {
-    fileprivate init(_ path: MessagePath) {
-        self =
-            switch path {
-            case .stream: .stream
-            case .lane: .lane
-            case .packet: .packet
-            case .local: .local
-            }
-    }
-}
-
-extension EventType {
-    /// `nil` for a conflict of names, which changes no member.
-    fileprivate init?(_ event: MemberEvent) {
-        switch event {
-        case .joined: self = .memberJoin
-        case .updated: self = .memberUpdate
-        case .suspected: self = .memberSuspect
-        case .recovered: self = .memberAlive
-        case .died: self = .memberDead
-        case .left: self = .memberLeave
-        case .conflict: return nil
-        }
     }
 }

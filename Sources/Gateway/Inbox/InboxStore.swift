@@ -47,6 +47,8 @@ final class InboxStore: Sendable {
         /// A packet or a stream, which the sender does not send again.
         case unconfirmed
         case lane(ManualAcknowledgement)
+        /// A message of this node, whose sender waits for the completion.
+        case own(Completion)
         /// A batch of an outbox; its last message carries the batch's completion.
         case outbox(StreamPosition, Completion?)
     }
@@ -137,11 +139,11 @@ final class InboxStore: Sendable {
         state.withLock { $0.lost += 1 }
     }
 
-    /// Stores the messages of a lane; `message` makes one of each payload.
-    func store(_ arrivals: LaneArrivals, _ message: ([UInt8]) -> InboxMessage) {
-        let all = arrivals.messages.map { position, payload in
-            let origin = arrivals.acknowledgement(through: position).map(Origin.lane)
-            return Arrival(message: message(payload), origin: origin ?? .unconfirmed)
+    /// Stores the messages of a lane; `message` converts each.
+    func store(_ arrivals: LaneArrivals, _ message: (LaneArrivals.Message) -> InboxMessage) {
+        let all = arrivals.messages.map { arrival in
+            let origin = arrivals.acknowledgement(through: arrival.position).map(Origin.lane)
+            return Arrival(message: message(arrival), origin: origin ?? .unconfirmed)
         }
         guard !enqueue(all) else { return }
         state.withLock { $0.lost += UInt64(all.count) }
@@ -161,6 +163,20 @@ final class InboxStore: Sendable {
                 return Arrival(message: arrival.0, origin: origin)
             }
         )
+    }
+
+    /// Stores messages that this node has sent to itself, like those of an outbox's batch.
+    func store(own messages: [InboxMessage], _ completion: @escaping Completion) -> Bool {
+        // The journal may refuse one message and store the others.
+        let tally: Mutex<(left: Int, isStored: Bool)> = Mutex((messages.count, true))
+        let origin: Origin = .own { isStored in
+            let now = tally.withLock { tally in
+                tally = (tally.left - 1, tally.isStored && isStored)
+                return tally
+            }
+            if now.left == 0 { completion(now.isStored) }
+        }
+        return enqueue(messages.map { Arrival(message: $0, origin: origin) })
     }
 
     private func enqueue(_ arrivals: [Arrival]) -> Bool {
@@ -276,6 +292,7 @@ final class InboxStore: Sendable {
     private static func complete(_ arrivals: [Arrival], _ isStored: Bool) {
         for arrival in arrivals {
             if case .outbox(_, let completion?) = arrival.origin { completion(isStored) }
+            if case .own(let completion) = arrival.origin { completion(isStored) }
         }
     }
 
@@ -291,7 +308,7 @@ extension InboxStore.Arrival {
     /// The position in the sender's lane or outbox, by which the journal recognises repetitions.
     fileprivate var position: StreamPosition? {
         switch origin {
-        case .unconfirmed: return nil
+        case .unconfirmed, .own: return nil
         case .outbox(let position, _): return position
         case .lane(let acknowledgement):
             let epoch = acknowledgement.receipt.epoch
@@ -305,9 +322,9 @@ extension InboxStore.Arrival {
 }
 
 extension [InboxStore.Arrival] {
-    /// Whether this is a single packet or stream, which may be lost.
+    /// Whether this is a single message that no sender sends again, and that may be dropped.
     fileprivate var isOneUnconfirmed: Bool {
-        if count == 1, case .unconfirmed = self[0].origin { true } else { false }
+        count == 1 && self[0].position == nil
     }
 }
 

@@ -116,7 +116,16 @@ struct BatchRequest: Sendable {
                         guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
                     }
                 }
-                messages.append(BatchMessage(line.payload, to: members, reliable: line.reliable))
+                if wait == .delivered, !durable {
+                    try members.requireConfirmation(ofBytes: line.payload.count, by: access)
+                }
+                var message: BatchMessage = BatchMessage(
+                    line.payload,
+                    to: members,
+                    reliable: line.reliable
+                )
+                message.topic = line.topic.map(MessageTopic.init(checked:))
+                messages.append(message)
             } catch {
                 throw error.inLine(line.number)
             }

@@ -112,6 +112,8 @@ enum SentCopy: Equatable, Sendable {
     /// Why the copy has failed: a code for programs, and a sentence without a full stop.
     var failure: (code: String, sentence: String)? {
         switch self {
+        case .direct(let delivery) where delivery.lacksLane:
+            ("no-lane", "a topic needs a lane, and this node has none to the member at the moment")
         case .direct(let delivery): delivery.failure.map { ($0.code, $0.sentence) }
         case .durable(.expired, _, _, _):
             ("expired", "the time for this message ended before the member received it")

@@ -230,7 +230,7 @@ final class LanePool {
 
     // MARK: Received messages
 
-    func deliver(_ messages: [(position: LanePosition, payload: [UInt8])], from peer: PeerLane) {
+    func deliver(_ messages: [LaneArrivals.Message], from peer: PeerLane) {
         node.counters[.laneMessagesReceived] += UInt64(messages.count)
         let remote = acknowledgesManually ? loop.remote : nil
         node.dispatcher.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))

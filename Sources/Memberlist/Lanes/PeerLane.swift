@@ -138,11 +138,13 @@ final class PeerLane: DeadlineHandler {
     ///   - socket: the connection that caused the events; `nil` if time did.
     func handle(_ events: [LaneEvent], from socket: LaneSocket?) {
         guard !events.isEmpty else { return }
-        var arrived: [(position: LanePosition, payload: [UInt8])] = []
+        var arrived: [LaneArrivals.Message] = []
         for event in events where !isDropped {
             // Consecutive messages are handed on together, before whatever follows them.
-            if case .message(let position, let payload) = event {
-                arrived.append((position, payload))
+            if case .message(let position, let payload, let topic) = event {
+                arrived.append(
+                    LaneArrivals.Message(position: position, payload: payload, topic: topic)
+                )
                 continue
             }
             if !arrived.isEmpty { pool.deliver(exchange(&arrived, with: []), from: self) }
@@ -172,7 +174,8 @@ final class PeerLane: DeadlineHandler {
 
     /// Queues one copy of a message, if the lane has room.
     func send(_ copy: MessageCopy) throws(LaneSendError) {
-        messages.append(copy, frame: try lane.send(copy.message.payload))
+        let frame: UInt64 = try lane.send(copy.message.payload, topic: copy.message.topic)
+        messages.append(copy, frame: frame)
         touch()
     }
 

@@ -28,16 +28,12 @@ final class EventDispatcher {
     /// - Parameters:
     ///   - payload: the sender's bytes.
     ///   - source: the address that a packet came from; `nil` for other paths.
-    ///   - path: how the message travelled, if not by a lane.
+    ///   - path: whether the message came in a packet or a stream.
     func deliver(_ payload: [UInt8], from source: Endpoint?, by path: MessagePath) {
         guard !node.serf.take(payload, by: path) else { return }
         if path == .packet, let source { node.relay.receive(payload, from: source) }
-        let name =
-            switch path {
-            case .local: node.participant.name.text
-            case .packet: source.flatMap { senders.name(at: $0, node.participant) }
-            case .stream, .lane: String?.none
-            }
+        let name: String? =
+            path == .packet ? source.flatMap { senders.name(at: $0, node.participant) } : nil
         let message = ReceivedMessage(
             payload: payload,
             source: source?.text,
@@ -50,17 +46,25 @@ final class EventDispatcher {
         node.pingPong?.receive(payload)
     }
 
+    /// Hands a message of this node, which the delegate has taken, to the subscribers and the game.
+    func announce(own message: ReceivedMessage) {
+        node.counters[.eventsLost] += node.subscribers.messages.publish(message)
+        if message.topic == nil { node.pingPong?.receive(message.payload) }
+    }
+
     /// Hands messages of a lane to the application; Serf sends none of its own that way.
     func deliver(_ arrivals: LaneArrivals) {
         let subscribers = node.subscribers.messages
         if subscribers.hasReaders {
-            for (_, payload) in arrivals.messages {
-                node.counters[.eventsLost] += subscribers.publish(arrivals.message(payload))
+            for arrival in arrivals.messages {
+                node.counters[.eventsLost] += subscribers.publish(arrivals.message(arrival))
             }
         }
         node.delegate?.receive(together: arrivals)
         guard let game = node.pingPong else { return }
-        for (_, payload) in arrivals.messages { game.receive(payload) }
+        for arrival in arrivals.messages where arrival.topic == nil {
+            game.receive(arrival.payload)
+        }
     }
 
     // MARK: Changes of the member table
@@ -203,6 +207,8 @@ public struct ReceivedMessage: Sendable, Equatable {
     /// A lane knows its peer. For a packet, it is the member at the source address, which can be
     /// forged. A stream does not tell.
     public let sender: String?
+    /// The topic that the sender has named, if any.
+    public internal(set) var topic: MessageTopic?
 }
 
 /// Finds the member at the source address of a packet.

@@ -143,6 +143,7 @@ final class NodeLoop {
         tester.shutDown()
         confirmations.shutDown()
         inbound.shutDown()
+        sender.local.shutDown()
         sender.batches.shutDown()
         sender.streams.shutDown()
         calls.shutDown()

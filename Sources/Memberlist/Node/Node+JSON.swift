@@ -26,6 +26,26 @@ extension Node {
         )
     }
 
+    /// Sends a value as JSON with a topic, like ``send(_:to:topic:confirm:timeout:)``.
+    ///
+    /// Throws a ``SendError``, or an `EncodingError`.
+    @discardableResult
+    public func send(
+        json value: some Encodable,
+        to recipients: Recipients,
+        topic: MessageTopic,
+        confirm: Confirmation = .sent,
+        timeout: Duration = .seconds(10)
+    ) async throws -> [Delivery] {
+        try await send(
+            encode(value),
+            to: recipients,
+            topic: topic,
+            confirm: confirm,
+            timeout: timeout
+        )
+    }
+
     /// The messages from now on that are JSON of this type; all others are skipped.
     ///
     /// To see those too, or the sender, read ``messages`` and use ``ReceivedMessage/decoded(as:)``.
@@ -33,6 +53,14 @@ extension Node {
         of type: Value.Type
     ) -> some AsyncSequence<Value, SubscriptionError> & Sendable {
         messages.compactMap { try? $0.decoded(as: type) }
+    }
+
+    /// The messages from now on that have this topic and are JSON of this type.
+    public func messages<Value: Decodable & Sendable>(
+        of type: Value.Type,
+        topic: MessageTopic
+    ) -> some AsyncSequence<Value, SubscriptionError> & Sendable {
+        messages.compactMap { $0.topic == topic ? try? $0.decoded(as: type) : nil }
     }
 
     /// Calls a method with a value as JSON, like ``call(_:of:body:timeout:replyLimit:)``.

@@ -24,6 +24,9 @@ package protocol NodeDelegate: Sendable {
     var acknowledgesMessages: Bool { get }
     /// Whether some hundred messages that the node sends to itself would be kept now.
     var hasRoomForMessages: Bool { get }
+    /// Whether a message that the node sends to itself is `delivered` once `receive(own:_:)` has
+    /// stored it; otherwise it ends as `sent`.
+    var confirmsOwnMessages: Bool { get }
 
     /// Returns the last position of a peer's messages that is stored, when a lane begins.
     func storedPosition(of peer: String) -> LanePosition?
@@ -32,6 +35,14 @@ package protocol NodeDelegate: Sendable {
     func receive(_ event: NodeEvent)
     /// Receives messages of a lane; by default as one `NodeEvent.received` each.
     func receive(together arrivals: LaneArrivals)
+    /// Receives all of these messages, which the node has sent to itself, or none; by default as
+    /// one `NodeEvent.received` each.
+    ///
+    /// After the result `pending`, any thread calls `completion` once.
+    func receive(
+        own messages: [ReceivedMessage],
+        _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
+    ) -> OwnMessageStorage
     /// The node has published a new snapshot, or its readiness has changed.
     func didPublish()
     /// The node reports what it has counted, every 10 s.
@@ -40,11 +51,20 @@ package protocol NodeDelegate: Sendable {
 
 extension NodeDelegate {
     package var hasRoomForMessages: Bool { true }
+    package var confirmsOwnMessages: Bool { false }
+
+    package func receive(
+        own messages: [ReceivedMessage],
+        _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
+    ) -> OwnMessageStorage {
+        for message in messages { receive(.received(message, isGossip: false)) }
+        return .stored
+    }
 
     package func receive(together arrivals: LaneArrivals) {
-        for (position, payload) in arrivals.messages {
-            let acknowledgement = arrivals.acknowledgement(through: position)
-            let message = arrivals.message(payload)
+        for arrival in arrivals.messages {
+            let acknowledgement = arrivals.acknowledgement(through: arrival.position)
+            let message = arrivals.message(arrival)
             receive(.received(message, isGossip: false, acknowledgement: acknowledgement))
         }
     }
@@ -52,13 +72,19 @@ extension NodeDelegate {
 
 /// Consecutive messages that have come over one lane.
 package struct LaneArrivals: Sendable {
-    package let messages: [(position: LanePosition, payload: [UInt8])]
+    package struct Message: Sendable {
+        package let position: LanePosition
+        package let payload: [UInt8]
+        package let topic: String?
+    }
+
+    package let messages: [Message]
     package let sender: String
     /// `nil` if the node acknowledges the messages itself.
     private let node: LoopRemote?
 
     init(
-        _ messages: [(position: LanePosition, payload: [UInt8])],
+        _ messages: [Message],
         of sender: String,
         on node: LoopRemote?
     ) {
@@ -70,8 +96,14 @@ package struct LaneArrivals: Sendable {
         node.map { ManualAcknowledgement(position, of: sender, on: $0) }
     }
 
-    func message(_ payload: [UInt8]) -> ReceivedMessage {
-        ReceivedMessage(payload: payload, source: nil, path: .lane, sender: sender)
+    func message(_ arrival: Message) -> ReceivedMessage {
+        ReceivedMessage(
+            payload: arrival.payload,
+            source: nil,
+            path: .lane,
+            sender: sender,
+            topic: arrival.topic.map(MessageTopic.init(checked:))
+        )
     }
 }
 

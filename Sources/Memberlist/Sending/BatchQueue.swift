@@ -16,7 +16,7 @@ final class BatchQueue {
         /// The index of its message in the batch.
         let message: Int
         var status: DeliveryStatus = .queued
-        /// Whether the lane has reported the status, so that `sent` is not the last one.
+        /// Whether the recipient confirms the copy, so that `sent` is not the last status.
         var isConfirmable: Bool = false
     }
 
@@ -33,6 +33,8 @@ final class BatchQueue {
 
     /// Messages to the node itself in one turn.
     private static let localPerTurn: Int = 256
+    /// Bytes of these messages, from which the turn takes no further one.
+    private static let localBytesPerTurn: Int = 4 << 20
     /// How long to wait for room among the streams, or in the node's own inbox.
     private static let retryPause: Duration = .milliseconds(5)
 
@@ -102,7 +104,7 @@ final class BatchQueue {
         let recipient = node.sender.recipient(
             present ?? member,
             bytes: message.payload.count,
-            reliable: message.reliable
+            reliable: message.isReliable
         )
         guard case .lane = recipient.path, present == nil || present?.state == .left else {
             return recipient
@@ -130,11 +132,13 @@ final class BatchQueue {
         activity = .sendingAlone
         var order = SendOrder(to: message.recipients, payload: message.payload)
         order.timeout = deadline - node.loop.now
+        order.topic = message.topic?.name
         order.isOrdered = true
         node.sender.start(order, to: [recipient]) { [self] deliveries in
             activity = .idle
             if let failure = deliveries[0].failure {
                 failures[position] = delivery(position, .failed, failure, by: recipient.path)
+                failures[position]?.lacksLane = deliveries[0].lacksLane
             }
             copies[position].status = deliveries[0].status
             incomplete -= 1
@@ -145,15 +149,43 @@ final class BatchQueue {
 
     private func deliverLocally(_ batch: OutgoingBatch) {
         guard node.delegate?.hasRoomForMessages ?? true else { return pause(for: Self.retryPause) }
-        for position in next..<min(copies.count, next + Self.localPerTurn) {
-            let payload = batch.messages[copies[position].message].payload
-            node.dispatcher.deliver(payload, from: nil, by: .local)
-            node.sender.count(sent: 1, bytes: payload.count, by: .local)
-            copies[position].status = .sent
+        let (local, start): (LocalMessages, Int) = (node.sender.local, next)
+        var (messages, bytes): ([ReceivedMessage], Int) = ([], 0)
+        while next < min(copies.count, start + Self.localPerTurn), bytes < Self.localBytesPerTurn {
+            let message: BatchMessage = batch.messages[copies[next].message]
+            messages.append(local.message(message.payload, topic: message.topic))
+            bytes += message.payload.count
             next += 1
-            incomplete -= 1
         }
+        let positions: Range<Int> = start..<next
+        let (status, failure) = local.deliver(messages) { [self] status, failure in
+            noteLocal(status, failure, at: positions, after: .sent)
+        }
+        if failure == nil { node.sender.count(sent: messages.count, bytes: bytes, by: .local) }
         pause()
+        noteLocal(status, failure, at: positions, after: .queued)
+    }
+
+    /// Sets the status of copies for the node itself.
+    private func noteLocal(
+        _ status: DeliveryStatus,
+        _ failure: DeliveryFailure?,
+        at positions: Range<Int>,
+        after former: DeliveryStatus
+    ) {
+        if let failure {
+            for position in positions { fail(position, failure, by: .local, after: former) }
+        }
+        guard let confirm = batch?.confirm else { return }
+        let isConfirmable: Bool = node.sender.local.areConfirmed
+        for position in positions {
+            (copies[position].status, copies[position].isConfirmable) = (status, isConfirmable)
+        }
+        if status.satisfies(confirm, isConfirmable: isConfirmable),
+            !former.satisfies(confirm, isConfirmable: isConfirmable)
+        {
+            incomplete -= positions.count
+        }
         reportIfDone()
     }
 
@@ -170,10 +202,10 @@ final class BatchQueue {
         while position < copies.count {
             let message = messages[copies[position].message]
             let bytes = message.payload.count
-            guard message.reliable, bytes <= LaneLimits.messageBytes else { break }
+            guard message.isReliable, bytes <= LaneLimits.messageBytes else { break }
             let held = lane.held
             guard held.frames < frameLimit, held.bytes + bytes <= byteLimit,
-                let frame = try? lane.send(message.payload)
+                let frame = try? lane.send(message.payload, topic: message.topic?.name)
             else {
                 wantsMore = true
                 break
@@ -310,7 +342,7 @@ final class BatchQueue {
             bytes: batch?.messages[copies[position].message].payload.count ?? 0,
             elapsed: batch?.elapsed ?? .zero,
             status: status,
-            isConfirmable: path == .lane,
+            isConfirmable: path == .lane || path == .local && node.sender.local.areConfirmed,
             failure: failure
         )
     }
@@ -318,6 +350,7 @@ final class BatchQueue {
     /// Reports the copies; from now on the queue only counts what becomes of those on the lane.
     func leaveBatch(addingTo result: inout BatchResult) {
         let waitsForDelivery = batch?.confirm == .delivered
+        let path: MessagePath = member.name == node.participant.name ? .local : .lane
         for (position, copy) in copies.enumerated() {
             switch copy.status {
             case .delivered:
@@ -333,7 +366,7 @@ final class BatchQueue {
                     guard waitsForDelivery, copy.isConfirmable else { continue }
                 }
                 result.pending += 1
-                let delivery = delivery(position, copy.status, nil, by: .lane)
+                let delivery = delivery(position, copy.status, nil, by: path)
                 result.incomplete.append(.init(index: copy.message, delivery: delivery))
             }
         }

@@ -78,7 +78,11 @@ final class BatchSender {
         var copies = 0
         for (index, message) in messages.enumerated() {
             do throws(SendError) {
-                try sender.checkSize(of: message.payload, reliable: message.reliable)
+                try sender.checkSize(
+                    of: message.payload,
+                    reliable: message.isReliable,
+                    hasTopic: message.topic != nil
+                )
                 if previous?.recipients.isSpelled(like: message.recipients) != true {
                     switch message.recipients {
                     case .everyoneElse: previous = (message.recipients, others)

@@ -42,9 +42,13 @@ struct DeliveryCounts {
         return [sent] + failed
     }
 
-    /// The codes of a path's failures; copies by packet, and to the node itself, cannot fail.
+    /// The codes of a path's failures; copies by packet cannot fail.
     fileprivate static func failures(of path: MessagePath) -> [String] {
-        path == .stream || path == .lane ? DeliveryFailure.codes : []
+        switch path {
+        case .stream, .lane: DeliveryFailure.codes
+        case .local: [DeliveryFailure.timedOut, .overloaded, .unconfirmed, .stopped].map(\.code)
+        case .packet: []
+        }
     }
 
     private static func index(_ path: MessagePath) -> Int {

@@ -13,11 +13,13 @@ final class MessageSender {
     private unowned let node: NodeLoop
     let streams: StreamSends
     let batches: BatchSender
+    let local: LocalMessages
 
     init(_ node: NodeLoop) {
         self.node = node
         streams = StreamSends(node)
         batches = BatchSender(node)
+        local = LocalMessages(node)
     }
 
     /// The largest payload of one packet: the packet's size less the type byte, the checksum, the
@@ -35,7 +37,7 @@ final class MessageSender {
         guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
         let recipients: [OutgoingMessage.Recipient]
         do throws(SendError) {
-            try checkSize(of: order.payload, reliable: order.reliable)
+            try checkSize(of: order.payload, reliable: order.reliable, hasTopic: order.topic != nil)
             recipients = try self.recipients(of: order)
         } catch {
             return completion(.failure(error))
@@ -47,8 +49,9 @@ final class MessageSender {
         start(order, to: recipients) { completion(.success($0)) }
     }
 
-    func checkSize(of payload: [UInt8], reliable: Bool) throws(SendError) {
-        let limit = reliable ? WireLimits.userMessageBytes : bestEffortLimit
+    func checkSize(of payload: [UInt8], reliable: Bool, hasTopic: Bool) throws(SendError) {
+        let reliableLimit: Int = hasTopic ? LaneLimits.messageBytes : WireLimits.userMessageBytes
+        let limit: Int = reliable ? reliableLimit : bestEffortLimit
         guard payload.count <= limit else { throw .payloadTooLarge(limit: limit) }
     }
 
@@ -73,8 +76,10 @@ final class MessageSender {
                     for: copy
                 )
             case .local:
-                node.dispatcher.deliver(order.payload, from: nil, by: .local)
-                copy.update(.sent)
+                let topic: MessageTopic? = order.topic.map(MessageTopic.init(checked:))
+                let own: ReceivedMessage = local.message(order.payload, topic: topic)
+                let (status, failure) = local.deliver([own]) { copy.update($0, $1) }
+                copy.update(status, failure)
             }
         }
         streams.dialWaiting()
@@ -221,11 +226,13 @@ final class MessageSender {
         bytes: Int,
         reliable: Bool
     ) -> OutgoingMessage.Recipient {
-        OutgoingMessage.Recipient(
+        let path: MessagePath = path(to: member, bytes: bytes, reliable: reliable)
+        return OutgoingMessage.Recipient(
             name: member.name,
             endpoint: member.endpoint,
             takesChecksum: member.versions.protocolMax >= 5,
-            path: path(to: member, bytes: bytes, reliable: reliable)
+            confirmsLocally: path == .local && local.areConfirmed,
+            path: path
         )
     }
 

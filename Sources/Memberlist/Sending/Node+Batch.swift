@@ -44,12 +44,23 @@ public struct BatchMessage: Sendable, Equatable {
     public var recipients: Recipients
     /// `true` sends over a lane or a stream, `false` in one packet, which may be lost or overtaken.
     public var reliable: Bool
+    /// The topic, as in ``Node/send(_:to:topic:confirm:timeout:)``; it overrides ``reliable``.
+    public var topic: MessageTopic?
+
+    /// Whether the message goes over a lane or a stream; a packet cannot carry a topic.
+    var isReliable: Bool { reliable || topic != nil }
 
     /// Creates a message for ``Node/send(batch:confirm:timeout:)``.
     public init(_ payload: [UInt8], to recipients: Recipients, reliable: Bool = true) {
         self.payload = payload
         self.recipients = recipients
         self.reliable = reliable
+    }
+
+    /// Creates a message with a topic for ``Node/send(batch:confirm:timeout:)``.
+    public init(_ payload: [UInt8], to recipients: Recipients, topic: MessageTopic) {
+        self.init(payload, to: recipients)
+        self.topic = topic
     }
 }
 

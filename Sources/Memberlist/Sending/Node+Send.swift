@@ -39,7 +39,30 @@ extension Node {
             timeout: timeout
         )
         order.confirm = confirm
-        return try await request { [order] node, answer in
+        return try await deliveries(of: order)
+    }
+
+    /// Sends one message with a topic, like ``send(_:to:reliable:confirm:timeout:)``.
+    ///
+    /// The payload may have 1 MiB. A recipient finds the topic in ``ReceivedMessage/topic``. A
+    /// member without lanes, or with a version that knows no topics, gets only the payload.
+    ///
+    /// Only a lane carries a topic. If a member has lanes and this node has no lane to it, as
+    /// without ``NodeSettings/lanes``, its copy fails as ``DeliveryFailure/unusableAddress``.
+    public func send(
+        _ payload: [UInt8],
+        to recipients: Recipients,
+        topic: MessageTopic,
+        confirm: Confirmation = .sent,
+        timeout: Duration = .seconds(10)
+    ) async throws(SendError) -> [Delivery] {
+        var order: SendOrder = SendOrder(to: recipients, payload: payload, timeout: timeout)
+        (order.topic, order.confirm) = (topic.name, confirm)
+        return try await deliveries(of: order)
+    }
+
+    private func deliveries(of order: SendOrder) async throws(SendError) -> [Delivery] {
+        try await request { node, answer in
             node.sender.send(order) { answer.fulfil($0) }
         }
     }
@@ -60,6 +83,8 @@ extension Node {
 package struct SendOrder: Sendable {
     package var recipients: Recipients
     package var payload: [UInt8]
+    /// A name that keeps the rule of `TopicName`; only with `reliable`.
+    package var topic: String?
     /// Whether to send over a lane or a stream, or in one packet.
     package var reliable: Bool
     /// The time for the whole order.
@@ -177,6 +202,10 @@ public struct Delivery: Sendable, Equatable {
     public let isConfirmable: Bool
     /// The reason, if the copy failed; otherwise `nil`.
     public internal(set) var failure: DeliveryFailure?
+    /// Whether the copy has failed because no lane could carry its topic.
+    ///
+    /// `failure` is then `unusableAddress`, since a released enum gets no further case.
+    package internal(set) var lacksLane: Bool = false
 }
 
 extension Delivery: CustomStringConvertible {
@@ -188,7 +217,8 @@ extension Delivery: CustomStringConvertible {
         guard let failure else {
             return "\(status) to \(name) by \(path), \(bytes) bytes in \(elapsed)"
         }
-        return "not sent to \(name) by \(path): \(failure)"
+        let reason: String = lacksLane ? "its topic needs a lane" : failure.description
+        return "not sent to \(name) by \(path): \(reason)"
     }
 }
 
@@ -217,7 +247,7 @@ public enum DeliveryFailure: Error, Sendable, Equatable {
     /// The connection broke, and some of the message may have arrived. `errno` is 0 if the system
     /// gave no reason.
     case connectionLost(errno: Int32)
-    /// The member has no address or no port.
+    /// The member has no address or no port; or the message has a topic, and no lane carries it.
     case unusableAddress
     /// Too many messages for the member wait already.
     case overloaded

@@ -17,19 +17,28 @@ final class OutgoingMessage: DeadlineHandler {
         let endpoint: Endpoint
         /// Whether the recipient understands checksums on packets (protocol §5.3).
         let takesChecksum: Bool
+        /// Whether the recipient is this node, and reports when it has stored the message.
+        let confirmsLocally: Bool
         fileprivate(set) var path: MessagePath
         fileprivate(set) var status = DeliveryStatus.queued
         fileprivate(set) var failure: DeliveryFailure?
         /// Time from the order to the last change of `status`.
         fileprivate(set) var elapsed = Duration.zero
+        /// See `Delivery.lacksLane`.
+        fileprivate(set) var lacksLane: Bool = false
+
+        var isConfirmable: Bool { path == .lane || confirmsLocally }
 
         /// The same recipient of a copy that no lane carries.
         var byStream: Recipient {
-            Recipient(name: name, endpoint: endpoint, takesChecksum: takesChecksum, path: .stream)
+            var recipient: Recipient = self
+            recipient.path = .stream
+            return recipient
         }
     }
 
     let payload: [UInt8]
+    let topic: String?
     let deadline: Instant
     /// See `SendOrder.isOrdered`.
     let isOrdered: Bool
@@ -52,6 +61,7 @@ final class OutgoingMessage: DeadlineHandler {
     ) {
         self.recipients = recipients
         payload = order.payload
+        topic = order.topic
         deadline = node.loop.now + order.timeout
         isOrdered = order.isOrdered
         confirm = order.confirm
@@ -93,7 +103,7 @@ final class OutgoingMessage: DeadlineHandler {
 
     /// Whether the copy has come as far as the sender wants to wait for.
     private func isComplete(_ recipient: Recipient) -> Bool {
-        recipient.status.satisfies(confirm, isConfirmable: recipient.path == .lane)
+        recipient.status.satisfies(confirm, isConfirmable: recipient.isConfirmable)
     }
 
     private func delivery(_ index: Int) -> Delivery {
@@ -105,8 +115,9 @@ final class OutgoingMessage: DeadlineHandler {
             elapsed: recipient.status == .queued
                 ? MonotonicClock.now - startedAt : recipient.elapsed,
             status: recipient.status,
-            isConfirmable: recipient.path == .lane,
-            failure: recipient.failure
+            isConfirmable: recipient.isConfirmable,
+            failure: recipient.failure,
+            lacksLane: recipient.lacksLane
         )
     }
 
@@ -157,6 +168,13 @@ struct MessageCopy {
 
     /// Notes that the copy goes over a stream, even if a lane was to carry it.
     func useStream() { message.recipients[index].path = .stream }
+
+    /// Fails the copy because no lane carries its topic.
+    func failWithoutLane() {
+        guard recipient.status == .queued else { return }
+        message.recipients[index].lacksLane = true
+        update(.failed, .unusableAddress)
+    }
 }
 
 /// The rules for the status of a copy, which the gateway's `DeliveryTracker` follows too.

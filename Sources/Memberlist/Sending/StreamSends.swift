@@ -3,6 +3,7 @@
 import DequeModule
 import Determinism
 import MemberAddresses
+import Membership
 import Reactor
 import Wire
 
@@ -44,6 +45,12 @@ final class StreamSends {
     /// Queues a copy for a stream of its own; `dialWaiting()` follows.
     func queue(_ copy: MessageCopy) {
         copy.useStream()
+        // A stream would drop the topic, and the message would reach the wrong application.
+        if copy.message.topic != nil, let member = node.participant[copy.recipient.name],
+            LanePool.announcesLanes(member)
+        {
+            return copy.failWithoutLane()
+        }
         let peer = copy.recipient.endpoint
         guard !isFull(for: peer) else {
             node.counters.drop("message-overloaded")

@@ -25,6 +25,8 @@ struct IncomingFrames: Equatable, Sendable {
     private var pendingBytes = 0
     /// The pieces so far of an incomplete message.
     private var partialMessage: [UInt8] = []
+    /// The topic of the next messages on the present connection.
+    var topic: String?
     /// The number in the last acknowledgement on the present connection.
     private(set) var acknowledged: UInt64 = 0
     /// Whether the sender may be waiting for the next acknowledgement.
@@ -44,6 +46,7 @@ struct IncomingFrames: Equatable, Sendable {
 
     /// Begins a connection, whose first acknowledgement repeats what is accepted.
     mutating func resume() {
+        topic = nil
         acknowledged = 0
         awaitsAcknowledgement = true
     }

@@ -28,11 +28,18 @@ extension Lane {
         switch type {
         case .message:
             let message = try incoming.complete(with: body)
-            events.append(.message(LanePosition(epoch: incoming.epoch, number: number), message))
+            let position: LanePosition = LanePosition(epoch: incoming.epoch, number: number)
+            events.append(.message(position, message, topic: incoming.topic))
         case .piece: try incoming.add(body)
         case .void: break
         default: try receiveCallFrame(type, body, at: now)
         }
+    }
+
+    /// Handles a topic frame; an empty one ends the topic.
+    mutating func receive(topic name: UnsafeRawBufferPointer) throws(LaneFault) {
+        incoming.topic = TopicName.read(name)
+        guard name.isEmpty || incoming.topic != nil else { throw .frameMalformed(.topic) }
     }
 
     /// Handles an acknowledgement of every frame up to `number`.

@@ -93,11 +93,13 @@ package struct Lane: Equatable, Sendable {
 
     // MARK: Messages
 
-    /// Queues a message.
+    /// Queues a message; `topic` must keep the rule of `TopicName`.
     ///
     /// - Returns: the number of its last frame. `LaneEvent.accepted` reports that number, or a
     ///   higher one, when the peer holds the message.
-    package mutating func send(_ payload: [UInt8]) throws(LaneSendError) -> UInt64 {
+    package mutating func send(_ payload: [UInt8], topic: String? = nil) throws(LaneSendError)
+        -> UInt64
+    {
         guard payload.count <= LaneLimits.messageBytes else {
             throw .tooLarge(bytes: payload.count, limit: LaneLimits.messageBytes)
         }
@@ -108,9 +110,13 @@ package struct Lane: Equatable, Sendable {
             outgoing.append(OutgoingFrame(piece: .piece, of: payload, at: range))
             start = range.upperBound
         }
-        return outgoing.append(
-            OutgoingFrame(piece: .message, of: payload, at: start..<payload.count)
+        var last: OutgoingFrame = OutgoingFrame(
+            piece: .message,
+            of: payload,
+            at: start..<payload.count
         )
+        last.topic = topic
+        return outgoing.append(last)
     }
 
     /// Whether the queue has room for a message, or a part of a call, of this size.
@@ -267,7 +273,7 @@ package enum LaneEvent: Equatable, Sendable {
     case opened(anew: Bool)
     /// A message has arrived, for the first time. Pass its position to `Lane.accept(through:)` once
     /// the application holds the message.
-    case message(LanePosition, [UInt8])
+    case message(LanePosition, [UInt8], topic: String? = nil)
     /// The peer holds every message up to this frame.
     case accepted(through: UInt64)
     case call(LaneCall)

@@ -115,6 +115,7 @@ extension LaneConnection {
             switch type {
             case .credit: content.count == 16
             case .close: content.count >= 2
+            case .topic: true
             default: content.count == 8
             }
         guard isComplete else { throw .frameMalformed(type) }
@@ -125,6 +126,7 @@ extension LaneConnection {
         case .credit:
             let call = LaneCallID(received: content.bigEndian())
             try lane.receive(credit: content.bigEndian(at: 8), for: call)
+        case .topic: try lane.receive(topic: content)
         case .ping: pongDue = content.bigEndian() as UInt64
         default: break
         }

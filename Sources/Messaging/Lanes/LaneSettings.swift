@@ -8,7 +8,7 @@ package enum LaneLimits {
     package static let messageBytes = 1 << 20
     /// Bytes of a body that fit into the frame of its call or reply.
     package static let inlineBodyBytes = pieceBytes - 512
-    /// Bytes of the frames in one record: one full frame, and some control frames.
+    /// Bytes of the frames in one record: one full frame with its topic, and some control frames.
     static let recordBytes = pieceBytes + 1_024
     /// Bytes of a record's header, which is its length.
     static let recordHeadBytes = 4

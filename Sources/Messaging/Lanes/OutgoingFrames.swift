@@ -21,6 +21,8 @@ struct OutgoingFrames: Equatable, Sendable {
     private(set) var inFlightBytes = 0
     /// Bytes of the streamed bodies.
     private(set) var bodyBytes = 0
+    /// The topic that the present connection has announced last.
+    private var topic: String?
 
     var count: Int { frames.count }
     var isEmpty: Bool { frames.isEmpty }
@@ -43,15 +45,22 @@ struct OutgoingFrames: Equatable, Sendable {
     // MARK: Writing
 
     /// Returns how many of the next frames fit into `room` bytes and into the peer's window, and
-    /// their size.
+    /// their size with the topic frames between them, which do not count against the window.
     func plan(room: Int, window: LaneWindow) -> (frames: Int, bytes: Int) {
         let start = Int(cursor - first)
         let limit = min(frames.count, window.windowFrames) - start
-        let room = min(room, window.windowBytes - inFlightBytes)
+        var windowRoom: Int = window.windowBytes - inFlightBytes
+        var topic: String? = topic
         var plan = (frames: 0, bytes: 0)
         while plan.frames < limit {
-            let size = frames[start + plan.frames].byteCount
-            guard plan.bytes + size <= room else { break }
+            let frame: OutgoingFrame = frames[start + plan.frames]
+            var size: Int = frame.byteCount
+            windowRoom -= size
+            if frame.changesTopic(from: topic) {
+                topic = frame.topic
+                size += frame.topicByteCount
+            }
+            guard windowRoom >= 0, plan.bytes + size <= room else { break }
             plan.bytes += size
             plan.frames += 1
         }
@@ -63,12 +72,18 @@ struct OutgoingFrames: Equatable, Sendable {
         var offset = 0
         let start = Int(cursor - first)
         for index in start..<start + count {
-            frames[index].write(number: first + UInt64(index), to: bytes.bytes(offset...))
-            offset += frames[index].byteCount
+            let frame: OutgoingFrame = frames[index]
+            if frame.changesTopic(from: topic) {
+                topic = frame.topic
+                frame.writeTopic(to: bytes.bytes(offset...))
+                offset += frame.topicByteCount
+            }
+            frame.write(number: first + UInt64(index), to: bytes.bytes(offset...))
+            offset += frame.byteCount
+            inFlightBytes += frame.byteCount
         }
         cursor += UInt64(count)
         unwritten = max(unwritten, cursor)
-        inFlightBytes += offset
     }
 
     // MARK: The peer's progress
@@ -99,6 +114,7 @@ struct OutgoingFrames: Equatable, Sendable {
     mutating func resume(after number: UInt64) throws(LaneFault) {
         guard number < unwritten else { throw .acknowledgedUnsent(number) }
         cursor = max(number + 1, first)
+        topic = nil
         inFlightBytes = frames.prefix(Int(cursor - first)).reduce(0) { $0 + $1.byteCount }
     }
 
@@ -180,6 +196,8 @@ struct OutgoingFrame: Equatable, Sendable {
     var start: UInt32
     var count: UInt32
     var payload: [UInt8]
+    /// The topic of the message that this frame ends.
+    var topic: String?
 
     init(piece type: LaneFrameType, of payload: [UInt8], at range: Range<Int>) {
         self.type = type
@@ -202,6 +220,20 @@ struct OutgoingFrame: Equatable, Sendable {
     /// The size of the whole frame, which counts against the peer's window.
     var byteCount: Int {
         Self.headBytes + (type.belongsToCall ? Self.callFieldBytes : 0) + Int(count)
+    }
+
+    /// Whether a topic frame must come before this frame, on a connection with this topic.
+    func changesTopic(from present: String?) -> Bool { type == .message && topic != present }
+
+    /// The size of the frame that announces `topic`.
+    var topicByteCount: Int { 4 + (topic?.utf8.count ?? 0) }
+
+    /// Writes the frame that announces `topic` to the first `topicByteCount` of `bytes`.
+    func writeTopic(to bytes: UnsafeMutableRawBufferPointer) {
+        let head: UInt32 = UInt32(LaneFrameType.topic.rawValue) << 24 | UInt32(topicByteCount - 4)
+        bytes.storeBytes(of: head.bigEndian, as: UInt32.self)
+        guard var name = topic else { return }
+        name.withUTF8 { bytes.bytes(4...).copyMemory(from: UnsafeRawBufferPointer($0)) }
     }
 
     /// Writes the frame to the first `byteCount` of `bytes`.
@@ -243,6 +275,9 @@ package enum LaneFrameType: UInt8, Hashable, Sendable {
     /// A frame without content, for a number that is not needed any more.
     case void = 0x1F
 
+    /// Sets the topic of the following messages on its connection.
+    case topic = 0x90
+
     /// Unknown types from here on are ignored; a lower unknown type ends the connection.
     static let firstOptional: UInt8 = 0x80
 
@@ -252,7 +287,7 @@ package enum LaneFrameType: UInt8, Hashable, Sendable {
     var belongsToCall: Bool {
         switch self {
         case .call, .reply, .body, .cancel, .stop: true
-        case .acknowledgement, .credit, .ping, .pong, .close, .message, .piece, .void: false
+        case .acknowledgement, .credit, .ping, .pong, .close, .message, .piece, .void, .topic: false
         }
     }
 }

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import JSONText
+import Messaging
+
+/// The members of a JSON body that give the payload of a message or a broadcast.
+struct PayloadFields {
+    static let names = ["text", "json", "base64", "key", "value"]
+
+    private var key: String?
+    private var value: UInt64?
+    private var text: [UInt8]?
+    private var json: [UInt8]?
+    private var base64: [UInt8]?
+
+    /// Reads the value of a member; false if it gives no payload.
+    mutating func read(_ name: String, from reader: inout BodyReader) throws(Problem) -> Bool {
+        switch name {
+        case "text": text = Array(try reader.string(name).utf8)
+        case "key": key = try reader.string(name)
+        case "value": value = try reader.unsigned(name)
+        case "json": json = try reader.compactValue()
+        case "base64":
+            base64 = Base64.decode(try reader.string(name))
+            guard base64 != nil else {
+                throw .invalidRequest(
+                    field: "base64",
+                    reason: "base64 must be bytes in base64 with padding (RFC 4648 §4)."
+                )
+            }
+        default: return false
+        }
+        return true
+    }
+
+    /// The payload; the body must give exactly one.
+    var payload: [UInt8] {
+        get throws(Problem) {
+            // The usual case needs no list.
+            switch (text, json, base64, key, value) {
+            case (let payload?, nil, nil, nil, nil), (nil, let payload?, nil, nil, nil),
+                (nil, nil, let payload?, nil, nil):
+                return payload
+            default: break
+            }
+            let candidates = [
+                ("key", try pingPong), ("text", text), ("json", json), ("base64", base64),
+            ]
+            var given = candidates.filter { $0.1 != nil }
+            // Some generated clients write a null for what they were not given.
+            if given.count > 1 { given.removeAll { $0.1 == Array("null".utf8) && $0.0 == "json" } }
+            guard let payload = given.first?.1 else {
+                throw .invalidRequest(
+                    field: nil,
+                    reason: "The message has no content; add text, json, base64, or key with value."
+                )
+            }
+            guard given.count == 1 else {
+                throw .invalidRequest(
+                    field: given[1].0,
+                    reason: "\(given[0].0) and \(given[1].0) cannot be combined; use one of them."
+                )
+            }
+            return payload
+        }
+    }
+
+    private var pingPong: [UInt8]? {
+        get throws(Problem) {
+            switch (key, value) {
+            case (nil, nil): return nil
+            case (let key?, let value?): return PingPongMessage(key: key, value: value).encoded()
+            case (_?, nil):
+                throw .invalidRequest(field: "value", reason: "key needs value, a whole number.")
+            case (nil, _?):
+                throw .invalidRequest(field: "key", reason: "value needs key, a string.")
+            }
+        }
+    }
+}
