@@ -764,7 +764,8 @@ paths:
                 retryable: true
         '502':
           description: >-
-            `delivery-failed`: no copy could be sent. `results` has the reason for each.
+            `delivery-failed`: every copy has failed. `results` has the reason for each. With
+            `retryable`, none can have arrived.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -922,7 +923,8 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         '502':
           description: >-
-            `delivery-failed`: no copy could be sent. `results` has the reason for each.
+            `delivery-failed`: every copy has failed. `results` has the reason for each. With
+            `retryable`, none can have arrived.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }

@@ -92,7 +92,8 @@ final class UpstreamLoop {
     }
 
     func fail(_ exchange: ActiveRequest, _ error: UpstreamError) {
-        exchange.report(.failed(error))
+        // The upstream may have carried out the first attempt, whatever keeps the second from it.
+        exchange.report(.failed(exchange.isRetried && !exchange.isSent ? .closed : error))
         remove(exchange)
         count {
             $0.failed += 1

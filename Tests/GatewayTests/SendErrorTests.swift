@@ -308,6 +308,7 @@ import Testing
             }
             let body = try problem(served.post(#"{"text":"x"}"#), 502, "delivery-failed")
             #expect(body.retryable == isRetryable)
+            #expect(body.detail.contains("could not be sent") == isRetryable)
         }
     }
 

@@ -34,6 +34,25 @@ import Testing
         }
     }
 
+    @Test func `a request whose repetition is refused may have been carried out`() async throws {
+        let (isTaken, isStopped) = (Watched(false), Watched(false))
+        let server = try ScriptedServer { peer, _ in
+            _ = try peer.head()
+            try peer.send(Self.short)
+            _ = try peer.head()
+            isTaken.update { $0 = true }
+            _ = isStopped.wait { $0 ? true : nil }
+        }
+        try await withClient(of: server.url) { client in
+            try await Asked(client, get: "/1").ends()
+            let asked = Asked(client, ClientRequest(.delete, "/", fields: [:], length: .none))
+            try #require(isTaken.wait { $0 ? true : nil } != nil)
+            server.stop()
+            isStopped.update { $0 = true }
+            try await asked.ends(with: .closed)
+        }
+    }
+
     @Test(arguments: [HTTPMethod.post, .put])
     func `a request that may have been carried out is not sent again`(
         method: HTTPMethod

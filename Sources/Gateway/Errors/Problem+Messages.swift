@@ -70,12 +70,13 @@ extension Problem {
     /// No copy of the message could be sent.
     static func deliveryFailed(id: String, copies: [SentCopy]) -> Problem {
         let results = copies.map(\.body)
+        let hasArrivedNowhere = copies.allSatisfy(\.hasNotArrived)
+        let outcome: String =
+            hasArrivedNowhere ? "could not be sent to" : "is not known to have reached"
         let detail =
             results.count == 1
-            ? "The message could not be sent to \(results[0].to): "
-                + "\(results[0].error ?? "it failed")."
-            : "The message could not be sent to any of \(results.count) members."
-        let hasArrivedNowhere = copies.allSatisfy(\.hasNotArrived)
+            ? "The message \(outcome) \(results[0].to): \(results[0].error ?? "it failed")."
+            : "The message \(outcome) any of \(results.count) members."
         return Problem(
             .badGateway,
             "delivery-failed",
@@ -87,10 +88,11 @@ extension Problem {
     /// No copy of a batch could be sent.
     static func batchFailed(_ results: [RecipientResultBody], hasArrivedNowhere: Bool) -> Problem {
         let first = results.first.map { "; to \($0.to): \($0.error ?? "it failed")" } ?? ""
+        let outcome: String = hasArrivedNowhere ? "could be sent" : "is known to have arrived"
         return Problem(
             .badGateway,
             "delivery-failed",
-            "No message of the batch could be sent\(first).",
+            "No message of the batch \(outcome)\(first).",
             retry: hasArrivedNowhere ? .possible : .useless
         ).with(\.results, results)
     }

@@ -125,12 +125,7 @@ enum SentCopy: Equatable, Sendable {
     /// Whether the copy has failed and cannot have arrived, so that sending it again is safe.
     var hasNotArrived: Bool {
         guard case .direct(let delivery) = self else { return false }
-        return switch delivery.failure {
-        case .connectionRefused, .unreachable, .unusableAddress, .overloaded: true
-        // A lane takes back what it has not written. Of a stream, everything may have arrived.
-        case .timedOut: delivery.path == .lane
-        case .connectionLost, .unconfirmed, .stopped, nil: false
-        }
+        return delivery.hasNotArrived
     }
 
     var body: RecipientResultBody {
@@ -165,7 +160,7 @@ extension DeliveryFailure {
         case .unreachable(let number):
             "the member's address cannot be reached: \(Errno(code: number))"
         case .connectionLost(let number):
-            "the connection broke before the member had received everything: \(Errno(code: number))"
+            "the connection broke, and the member may have the message: \(Errno(code: number))"
         case .unusableAddress: "the member has no usable address"
         case .overloaded: "too many messages already wait for this member"
         case .unconfirmed: "the member did not confirm the message, but may have received it"

@@ -218,7 +218,18 @@ extension Delivery: CustomStringConvertible {
             return "\(status) to \(name) by \(path), \(bytes) bytes in \(elapsed)"
         }
         let reason: String = lacksLane ? "its topic needs a lane" : failure.description
-        return "not sent to \(name) by \(path): \(reason)"
+        let outcome: String = hasNotArrived ? "not sent to" : "not known to have reached"
+        return "\(outcome) \(name) by \(path): \(reason)"
+    }
+
+    /// Whether the copy has failed and cannot have arrived, so that sending it again is safe.
+    package var hasNotArrived: Bool {
+        switch failure {
+        case .connectionRefused, .unreachable, .unusableAddress, .overloaded: true
+        // A lane takes back what it has not written. Of a stream, everything may have arrived.
+        case .timedOut: path == .lane
+        case .connectionLost, .unconfirmed, .stopped, nil: false
+        }
     }
 }
 
