@@ -98,7 +98,7 @@ extension RealPrograms {
 
         /// A stock node whose metadata claims what it cannot do.
         @Test(arguments: [false, true])
-        func `a Go node that claims to have lanes is asked for one once`(isSealed: Bool) throws {
+        func `a Go node that claims to have lanes soon gets streams`(isSealed: Bool) throws {
             let claim = #"{"pingd":{"v":1}}"#
             let go = try GoPeer.start(
                 "go1",
@@ -111,7 +111,7 @@ extension RealPrograms {
             try swift.sees(alive: "go1", "swift1")
             try go.event("join", of: "swift1")
             for number in 1...20 { try Self.exchange(swift, go, "\(number)") }
-            #expect(Self.openings(seenBy: go) == 1)
+            #expect(Self.openings(seenBy: go) == 3)
             // It says something new of itself, and so is asked again.
             let other = #"{"pingd":{"v":1},"zone":"1a"}"#
             try go.run(GoPeer.Order(cmd: "update_meta", data: Data(other.utf8)))
@@ -119,10 +119,10 @@ extension RealPrograms {
                 $0["go1"]?.metaBase64 == Data(other.utf8)
             }
             for number in 21...40 { try Self.exchange(swift, go, "\(number)") }
-            #expect(Self.openings(seenBy: go) == 2)
+            #expect(Self.openings(seenBy: go) == 6)
             let counters = try swift.counters()
-            #expect(counters["lane-connections-dialled"] == 2)
-            #expect(counters["lane-ended-not-understood"] == 2)
+            #expect(counters["lane-connections-dialled"] == 6)
+            #expect(counters["lane-ended-not-understood"] == 6)
             #expect(counters["lane-connections-opened"] == 0)
         }
 

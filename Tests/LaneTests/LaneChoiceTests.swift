@@ -67,12 +67,52 @@ import Wire
         #expect(!LaneChoice(isOn: false).usesLane(to: "b", capable, incarnation, at: .origin))
     }
 
+    /// Has `b` end so many openings, and answer the ping after each or not.
+    private func hangUps(
+        _ count: Int,
+        with end: LaneEnd = .notUnderstood,
+        of choice: inout LaneChoice,
+        answersPings: Bool,
+        at now: Instant = .origin
+    ) -> [LaneChoice.Step] {
+        (0..<count).map { _ in
+            let step = choice.ended("b", end, wasOpen: false, incarnation, at: now)
+            if step == .check { choice.checked("b", isAnswered: answersPings, at: now) }
+            return step
+        }
+    }
+
+    @Test(arguments: [LaneEnd.notUnderstood, .fault(.notAnAnswer)])
+    func `openings that fail say nothing of a member that answers no ping`(end: LaneEnd) {
+        var choice = LaneChoice(isOn: true)
+        let steps = [true, false, false, true, false].flatMap {
+            hangUps(1, with: end, of: &choice, answersPings: $0)
+        }
+        #expect(!steps.contains(.useStreams))
+    }
+
+    @Test func `pings that were answered long ago do not count`() {
+        var choice = LaneChoice(isOn: true)
+        _ = hangUps(2, of: &choice, answersPings: true)
+        let steps = hangUps(1, of: &choice, answersPings: true, at: .origin + .seconds(30))
+        #expect(steps == [.check])
+    }
+
+    @Test func `a member that has had a lane keeps it until it is removed`() {
+        var choice = LaneChoice(isOn: true)
+        choice.opened("b")
+        choice.forget("b")
+        #expect(hangUps(5, of: &choice, answersPings: true).allSatisfy { $0 == .keepLane })
+        choice.remove("b")
+        #expect(hangUps(3, of: &choice, answersPings: true).last == .useStreams)
+    }
+
     @Test func `a peer that does not understand is asked once in ten minutes`() {
         var choice = LaneChoice(isOn: true)
         let until = Instant.origin + .seconds(600)
         let before = Instant.origin + .seconds(599)
-        let isOtherWay = choice.ended("b", .notUnderstood, incarnation, at: .origin)
-        #expect(isOtherWay)
+        let steps = hangUps(3, of: &choice, answersPings: true)
+        #expect(steps == [.check, .check, .useStreams])
         #expect(!choice.usesLane(to: "b", capable, incarnation, at: before))
         #expect(choice.usesLane(to: "b", capable, incarnation, at: until))
         #expect(choice.usesLane(to: "c", capable, incarnation, at: .origin))
@@ -82,7 +122,7 @@ import Wire
 
     @Test func `a member that has begun anew is asked again`() {
         var choice = LaneChoice(isOn: true)
-        _ = choice.ended("b", .notUnderstood, incarnation, at: .origin)
+        _ = hangUps(3, of: &choice, answersPings: true)
         #expect(choice.usesLane(to: "b", capable, 4, at: .origin))
         #expect(!choice.usesLane(to: "b", capable, incarnation, at: .origin))
     }
@@ -98,7 +138,8 @@ import Wire
         ]
         for (end, period) in ends {
             var choice = LaneChoice(isOn: true)
-            let isOtherWay = choice.ended("b", end, incarnation, at: .origin)
+            let isOtherWay =
+                choice.ended("b", end, wasOpen: true, incarnation, at: .origin) == .useStreams
             #expect(isOtherWay == (period != nil), "\(end)")
             let isPaused = !choice.usesLane(to: "b", capable, incarnation, at: .origin)
             #expect(isPaused == (period != nil), "\(end)")
@@ -114,7 +155,13 @@ import Wire
         var choice = LaneChoice(isOn: true)
         for index in 0..<5_000 {
             let now = Instant(nanoseconds: Int64(index))
-            _ = choice.ended(MemberName("m\(index)"), .notUnderstood, incarnation, at: now)
+            _ = choice.ended(
+                MemberName("m\(index)"),
+                .refused(.off),
+                wasOpen: false,
+                incarnation,
+                at: now
+            )
         }
         let now = Instant(nanoseconds: 5_000)
         let asked = (0..<5_000).filter {

@@ -15,7 +15,12 @@ final class StreamProxy: Sendable {
         var fromAcceptor: [UInt8] = []
     }
 
+    /// Connections that get an orderly end for their first bytes, as from a forwarder.
+    enum HangUp: Sendable { case everything, lanes }
+
     private struct State {
+        var hangUp: HangUp?
+        var sockets: [Int: [TestSocket]] = [:]
         var records: [Record] = []
         /// After how many bytes of each connection, both ways, it is cut; as many as there are.
         var cuts: [Int] = []
@@ -34,11 +39,21 @@ final class StreamProxy: Sendable {
                 state.records.append(Record())
                 return state.records.count - 1
             }
+            state.withLock { $0.sockets[index] = [dialler.socket, acceptor] }
             carry([dialler.socket, acceptor], index)
+            state.withLock { $0.sockets[index] = nil }
         }
     }
 
     func lead(to port: UInt16) { target.withLock { $0 = port } }
+
+    /// Ends the open connections and hangs up on further ones; `nil` lets those pass again.
+    func hangUp(on kind: HangUp?) {
+        state.withLock { state in
+            state.hangUp = kind
+            for socket in state.sockets.values.joined() where kind != nil { socket.shutDown() }
+        }
+    }
 
     /// Cuts the next connections after so many bytes each.
     func cut(after counts: [Int]) { state.withLock { $0.cuts = counts } }
@@ -57,6 +72,8 @@ final class StreamProxy: Sendable {
             for side in 0..<2 where watched[side].revents != 0 {
                 guard let bytes = try? sockets[side].receive(), !bytes.isEmpty else { break loop }
                 note(bytes[...], side, index)
+                let kind: HangUp? = state.withLock { $0.hangUp }
+                if kind == .everything || kind == .lanes && isLane(index) { return }
                 // Only those that carry a lane are cut: what one is tells its first byte.
                 if limit == nil, isLane(index) { limit = takeCut() ?? .max }
                 let rest = Array(bytes.prefix((limit ?? .max) - carried))

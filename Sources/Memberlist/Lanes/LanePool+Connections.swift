@@ -108,8 +108,7 @@ extension LanePool {
         socket?.prove()
         peer.isRefused = false
         if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
-        // A member that opens a lane has lanes, whatever it refused before.
-        choice.forget(peer.name)
+        choice.opened(peer.name)
         for other in peer.sockets where other !== socket && other.connection.isOpen {
             peer.handle(other.connection.advance(to: now, for: &peer.lane), from: other)
         }
@@ -128,7 +127,7 @@ extension LanePool {
         } else if socket.isDialled {
             peer.isRefused = socket.isRefused
             if !peer.lane.isKept || !peer.hasNoWork { node.links.laneFailed(to: peer.name, end) }
-            if end == .lost { peer.dialHasFailed() }
+            if end == .lost || end == .notUnderstood { peer.dialHasFailed() }
         }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")
@@ -136,13 +135,17 @@ extension LanePool {
         }
         // An inbound connection without a valid record may be a replay: it says nothing of the
         // member, so a recording cannot take the member's lane away.
-        guard socket.isDialled || socket.isProven,
-            choice.ended(peer.name, end, incarnation(of: peer.name), at: now)
-        else { return }
-        node.logger.info(
-            "messages are sent without a lane for a while",
-            metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
-        )
-        drop(peer)
+        guard socket.isDialled || socket.isProven else { return }
+        let incarnation: Incarnation = incarnation(of: peer.name)
+        switch choice.ended(peer.name, end, wasOpen: socket.isProven, incarnation, at: now) {
+        case .keepLane: break
+        case .check: checks.check(peer.name, at: peer.endpoint)
+        case .useStreams:
+            node.logger.info(
+                "messages are sent without a lane for a while",
+                metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
+            )
+            drop(peer)
+        }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Glibc
 import Membership
 import Messaging
 import Reactor
@@ -26,6 +27,7 @@ final class LanePool {
     let loop: EventLoop
     let isOn: Bool
     var choice: LaneChoice
+    let checks: LaneChecks
     var counts = LaneCounts()
     private(set) var peers: [MemberName: PeerLane] = [:]
     /// How far dropped lanes had come; a peer that was away sends its unconfirmed messages again.
@@ -43,6 +45,7 @@ final class LanePool {
         loop = node.loop
         isOn = node.settings.lanes
         choice = LaneChoice(isOn: isOn)
+        checks = LaneChecks(node)
         acknowledgesManually = node.delegate?.acknowledgesMessages ?? false
         buffer = .allocate(byteCount: isOn ? Self.bufferBytes : 0, alignment: 16)
     }
@@ -147,6 +150,8 @@ final class LanePool {
     }
 
     /// Ends a lane; copies that it has not written go over streams instead.
+    ///
+    /// If the member is gone, these copies fail: a forwarder would accept their streams.
     func drop(_ peer: PeerLane) {
         if peers[peer.name] === peer { peers[peer.name] = nil }
         if !acknowledgesManually, let position = peer.lane.accepted {
@@ -155,11 +160,16 @@ final class LanePool {
         }
         if peer.lane.isKept { node.watch.renewLater() }
         counts.repeatedFrames += peer.lane.repeatedFrames
-        node.sender.sendByStream(peer.end())
+        let unwritten: [MessageCopy] = peer.end()
+        guard peer.endsWithConnection else { return node.sender.sendByStream(unwritten) }
+        for copy in unwritten {
+            copy.update(.failed, peer.isRefused ? .connectionRefused : .memberGone)
+        }
     }
 
     /// Ends all lanes, and fails what they have not sent.
     func shutDown() {
+        checks.shutDown()
         for message in peers.values.flatMap({ $0.abandonMessages() }) { message.abandon() }
         for peer in Array(peers.values) { drop(peer) }
     }
@@ -207,8 +217,10 @@ final class LanePool {
 
     /// A member is in the table no more.
     func memberRemoved(_ name: MemberName) {
-        choice.forget(name)
-        if let peer = peers[name] { drop(peer) }
+        choice.remove(name)
+        guard let peer = peers[name] else { return }
+        peer.endsWithConnection = true
+        drop(peer)
     }
 
     /// The keyring has changed: closes the connections whose key is not the primary one any more,
@@ -261,4 +273,9 @@ final class LanePool {
             if let epoch = LaneEpoch(randomBytes(LaneEpoch.byteCount)) { return epoch }
         }
     }
+}
+
+extension DeliveryFailure {
+    /// The member has left or was removed before its lane had written the copy.
+    static let memberGone: DeliveryFailure = .unreachable(errno: EHOSTDOWN)
 }

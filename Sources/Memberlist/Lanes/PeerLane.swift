@@ -29,7 +29,7 @@ final class PeerLane: DeadlineHandler {
     /// The member's announcement that it has lanes; without it, the member is not dialled.
     var capability: LaneCapability?
     var endpoint: Endpoint
-    /// Whether the lane ends with its connection, because the member has left.
+    /// Whether the lane ends with its connection, because the member has left or was removed.
     var endsWithConnection = false
     /// Whether the calls end with the connection, because the member was declared dead.
     ///

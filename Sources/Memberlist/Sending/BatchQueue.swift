@@ -83,7 +83,10 @@ final class BatchQueue {
         let message = batch.messages[copies[next].message]
         var recipient = recipient(of: message)
         if case .lane = recipient.path {
-            if let peer = node.participant.member(member.name).flatMap(node.lanes.peer) {
+            guard let present = node.participant.member(member.name), present.state != .left else {
+                return failRest()
+            }
+            if let peer = node.lanes.peer(present) {
                 (self.peer, activity) = (peer, .waitingForLane)
                 peer.batches.add(self)
                 return peer.touch()
@@ -98,18 +101,22 @@ final class BatchQueue {
         sendAlone(message, to: recipient, until: batch.deadline)
     }
 
-    /// Returns the recipient's present address and path; a member that is gone gets no new lane.
+    /// Returns the recipient's present address and path.
     private func recipient(of message: BatchMessage) -> OutgoingMessage.Recipient {
-        let present = node.participant.member(member.name)
-        let recipient = node.sender.recipient(
-            present ?? member,
+        node.sender.recipient(
+            node.participant.member(member.name) ?? member,
             bytes: message.payload.count,
             reliable: message.isReliable
         )
-        guard case .lane = recipient.path, present == nil || present?.state == .left else {
-            return recipient
-        }
-        return recipient.byStream
+    }
+
+    /// Fails the copies that have not begun, because a member that is gone gets no new lane.
+    ///
+    /// A forwarder in front of the member would accept their streams, and lose them.
+    private func failRest() {
+        guard onLane.isEmpty else { return }
+        end(with: .memberGone)
+        next = copies.count
     }
 
     /// Goes on in a later turn, so that a long batch does not hold up the node's thread.

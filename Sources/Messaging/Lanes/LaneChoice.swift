@@ -7,8 +7,9 @@ package import Wire
 
 /// Chooses the members to which messages go over a lane (docs/lane-protocol.md §1).
 ///
-/// After a refusal, messages to the member go over streams for a while. A stock peer whose metadata
-/// wrongly announces lanes thus gets at most one message of an unknown type in ten minutes.
+/// After a refusal, messages to the member go over streams for a while. A hang-up is no refusal: a
+/// TCP forwarder hangs up while its member is away, and would accept and lose every stream. Only a
+/// member that answers pings between its hang-ups is taken for a program without lanes.
 ///
 /// `LanePool` in `Memberlist` asks it for each message.
 package struct LaneChoice: Equatable, Sendable {
@@ -19,6 +20,29 @@ package struct LaneChoice: Equatable, Sendable {
     /// Members with a pause; beyond, the pause that is over first is dropped.
     private static let pauseLimit = 4_096
 
+    /// Answered pings that show a program without lanes.
+    ///
+    /// With one, the end of a dial that began just before the member's return would count.
+    private static let answersNeeded: Int = 2
+    /// How long an answered ping counts; longer than the pause between two dials.
+    private static let answerLifetime: Duration = .seconds(30)
+
+    /// What follows the end of a connection.
+    package enum Step: Equatable, Sendable {
+        /// Messages wait for the next connection.
+        case keepLane
+        /// The same; ping the member over a stream, and call `checked`.
+        case check
+        /// Messages go over streams for a while.
+        case useStreams
+    }
+
+    /// The pings that a member has answered in a row, each after an opening that failed.
+    private struct Doubt: Equatable, Sendable {
+        var answers: Int = 0
+        var end: Instant
+    }
+
     private struct Pause: Equatable, Sendable {
         let end: Instant
         /// The member's incarnation at the refusal; a higher one ends the pause.
@@ -27,6 +51,9 @@ package struct LaneChoice: Equatable, Sendable {
 
     private let isOn: Bool
     private var pauses: [MemberName: Pause] = [:]
+    private var doubts: [MemberName: Doubt] = [:]
+    /// Members with which a lane has been open.
+    private var proven: Set<MemberName> = []
 
     package init(isOn: Bool) { self.isOn = isOn }
 
@@ -44,14 +71,25 @@ package struct LaneChoice: Equatable, Sendable {
 
     /// Notes why a connection to a member has ended.
     ///
-    /// - Returns: whether messages to the member now go over streams.
+    /// - `wasOpen`: whether the connection had completed its opening.
     package mutating func ended(
         _ member: MemberName,
         _ end: LaneEnd,
+        wasOpen: Bool,
         _ incarnation: Incarnation,
         at now: Instant
-    ) -> Bool {
-        guard let duration = Self.pause(after: end) else { return false }
+    ) -> Step {
+        guard let duration = Self.pause(after: end) else { return .keepLane }
+        let isRefusal: Bool = if case .refused = end { true } else { false }
+        if !isRefusal, !wasOpen {
+            guard !proven.contains(member) else { return .keepLane }
+            let doubt: Doubt =
+                doubts[member].flatMap { $0.end > now ? $0 : nil }
+                ?? Doubt(end: now + Self.answerLifetime)
+            doubts[member] = doubt
+            guard doubt.answers >= Self.answersNeeded else { return .check }
+        }
+        doubts[member] = nil
         if pauses.count >= Self.pauseLimit { pauses = pauses.filter { $0.value.end > now } }
         if pauses.count >= Self.pauseLimit,
             let first = pauses.min(by: { ($0.value.end, $0.key) < ($1.value.end, $1.key) })
@@ -59,11 +97,32 @@ package struct LaneChoice: Equatable, Sendable {
             pauses[first.key] = nil
         }
         pauses[member] = Pause(end: now + duration, incarnation: incarnation)
-        return true
+        return .useStreams
     }
 
-    /// Ends a member's pause, because it has changed its metadata, come back, or opened a lane.
-    package mutating func forget(_ member: MemberName) { pauses[member] = nil }
+    /// Notes the result of the ping that `Step.check` has asked for.
+    package mutating func checked(_ member: MemberName, isAnswered: Bool, at now: Instant) {
+        guard let doubt = doubts[member] else { return }
+        doubts[member] =
+            isAnswered ? Doubt(answers: doubt.answers + 1, end: now + Self.answerLifetime) : nil
+    }
+
+    /// Notes that a member has lanes, whatever it has refused before.
+    package mutating func opened(_ member: MemberName) {
+        forget(member)
+        proven.insert(member)
+    }
+
+    /// Ends a member's pause, because it has changed its metadata or come back.
+    package mutating func forget(_ member: MemberName) {
+        (pauses[member], doubts[member]) = (nil, nil)
+    }
+
+    /// Drops all that is known of a member, because it is in the table no more.
+    package mutating func remove(_ member: MemberName) {
+        forget(member)
+        proven.remove(member)
+    }
 
     private static func pause(after end: LaneEnd) -> Duration? {
         switch end {

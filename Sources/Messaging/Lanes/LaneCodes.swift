@@ -99,7 +99,9 @@ package enum LaneEnd: Hashable, Sendable {
     case closedByPeer(LaneCode)
     /// The peer has refused the lane.
     case refused(LaneCode)
-    /// The peer has hung up on the hello, or has answered with an error, as a stock peer does.
+    /// The peer has hung up on the hello, or has answered with an error.
+    ///
+    /// A stock peer does so, and also a TCP forwarder whose member is away.
     case notUnderstood
     /// The peer could not be reached, or the connection broke.
     case lost
