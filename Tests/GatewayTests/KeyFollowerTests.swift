@@ -67,6 +67,18 @@ import Testing
         return report.results.map { "\($0.to) \($0.status)" }.joined(separator: ", ")
     }
 
+    @Test(arguments: [(1_024, 202), (1_025, 400)])
+    func `a key that is followed may have as many bytes as its refusal says`(
+        bytes: Int,
+        status: Int
+    ) async throws {
+        try await served { served, _ in
+            let key = String(repeating: #"\""#, count: bytes)
+            let body = #"{"owner":"\#(key)","durable":true,"follow":true,"text":"x"}"#
+            #expect(try served.post(body).status == status)
+        }
+    }
+
     @Test func `only a message that asks for it goes to the next owner`() async throws {
         try await served { served, journal in
             let (staying, following) = (

@@ -164,12 +164,17 @@ struct MemberChoice: Equatable, Sendable {
 ///
 /// It is a JSON array of strings: the key, the service or nothing, and each tag's name and value.
 extension MemberChoice {
+    private var texts: [String] {
+        [key ?? "", service ?? ""] + tags.flatMap { [$0.name, $0.value] }
+    }
+
+    /// Bytes of these strings, without their JSON.
+    var byteCount: Int { texts.reduce(0) { $0 + $1.utf8.count } }
+
     var stored: String {
         var json = JSONWriter()
         json.openArray()
-        for text in [key ?? "", service ?? ""] + tags.flatMap({ [$0.name, $0.value] }) {
-            json.string(text)
-        }
+        for text in texts { json.string(text) }
         json.closeArray()
         return String(decoding: json.bytes, as: UTF8.self)
     }

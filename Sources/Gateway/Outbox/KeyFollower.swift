@@ -9,7 +9,7 @@ import Synchronization
 ///
 /// A message for a live member is never moved: it may be on its way, and would arrive twice.
 final class KeyFollower: Sendable {
-    /// Bytes of the stored choice of an owner.
+    /// Bytes of the key, the service and the tags of a stored choice.
     static let choiceBytes: Int = 1_024
     /// Messages that are read from the journal, and moved, at once.
     private static let pageSize: Int = 1_000

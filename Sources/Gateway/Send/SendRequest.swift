@@ -231,7 +231,7 @@ struct SendRequest {
                     + (durable ? "owner." : "durable: true.")
             )
         }
-        guard choice.stored.utf8.count <= KeyFollower.choiceBytes else {
+        guard choice.byteCount <= KeyFollower.choiceBytes else {
             throw .invalidRequest(
                 field: "follow",
                 reason: "With follow, the key, the service and the tags may have "
