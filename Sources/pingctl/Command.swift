@@ -62,14 +62,7 @@ struct CommandContext {
         case (.table, _): console.write(table())
         case (.json, _): write(json: json)
         case (.ndjson, nil): write(json: JSONElements.compact(json))
-        case (.ndjson, let key?):
-            var lines: [UInt8] = []
-            lines.reserveCapacity(json.count)
-            for element in JSONElements.elements(of: key, in: json) ?? [] {
-                lines += element
-                lines.append(0x0A)
-            }
-            console.write(json: lines)
+        case (.ndjson, let key?): console.write(JSONElements.lines(of: key, in: json))
         }
     }
 

@@ -232,6 +232,8 @@ struct ReplyCommand: GatewayCommand {
 
 /// How calls and queries are taken.
 struct LeaseOptions: ParsableArguments {
+    private static let longestLease: Duration = .seconds(300)
+
     @Option(
         help: ArgumentHelp(
             "Time for each answer, 1s to 5m; then another worker can take over. (default: 30s)",
@@ -242,13 +244,21 @@ struct LeaseOptions: ParsableArguments {
     var lease = Duration.seconds(30)
 
     func validate() throws {
-        guard lease >= .seconds(1), lease <= .seconds(300) else {
+        guard lease >= .seconds(1), lease <= Self.longestLease else {
             throw ValidationError("--lease must be 1s to 5m")
         }
     }
 
     /// `GET /rpc/next` or `GET /queries/next`; without names, any is taken.
-    func target(_ work: ServedWork, _ names: [String], waiting: Duration) -> String {
+    ///
+    /// - `margin`: is added to the lease, as far as the node allows.
+    func target(
+        _ work: ServedWork,
+        _ names: [String],
+        waiting: Duration,
+        margin: Duration = .zero
+    ) -> String {
+        let lease: Duration = min(lease + margin, Self.longestLease)
         let names = names.isEmpty ? nil : names.joined(separator: ",")
         let parameter = work == .calls ? "methods" : "names"
         let query = QueryText([parameter: names, "wait": waiting.text, "lease": lease.text])

@@ -88,7 +88,12 @@ final class ServeLoop {
         try advanceJobs()
         try finishReplies()
         guard mayAsk else { return }
-        let target = options.leasing.target(work, names, waiting: Self.pollTimeout)
+        let target = options.leasing.target(
+            work,
+            names,
+            waiting: Self.pollTimeout,
+            margin: CommandRun.margin
+        )
         let (client, work) = (client, work)
         let call = try polling.advance(client.request(target, waiting: Self.pollTimeout)) {
             reply throws(PingctlError) in

@@ -4,10 +4,10 @@ import GatewayAPI
 import Glibc
 import Terminal
 
-/// A command that deals with one message or call, in less time than its lease.
+/// A command that deals with one message or call, within its lease.
 struct CommandRun {
-    /// The time kept at the end of a lease for sending the result.
-    private static let margin = Duration.milliseconds(500)
+    /// How much longer than a command's time the node is asked to lease, for sending the result.
+    static let margin: Duration = .milliseconds(500)
 
     let child: ChildProcess
     private let name: String
@@ -34,9 +34,7 @@ struct CommandRun {
         self.outputLimitBytes = outputLimitBytes
     }
 
-    private var deadline: ContinuousClock.Instant {
-        begin + max(lease - Self.margin, Self.margin)
-    }
+    private var deadline: ContinuousClock.Instant { begin + lease }
 
     /// When `advance` ends the command; `nil` once it has.
     var nextDeadline: ContinuousClock.Instant? { isLate ? nil : deadline }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import FoundationEssentials
 import GatewayAPI
-import Glibc
 
 /// `pingctl consume`: GET /messages and POST /messages/ack under a consumer's name.
 struct ConsumeCommand: TableCommand {
@@ -17,12 +15,15 @@ struct ConsumeCommand: TableCommand {
             delivered again. After five attempts it becomes a dead letter, see pingctl consumers \
             dead.
 
-            Without a command, a message is acknowledged when it has been shown. With a command \
-            after --, pingctl runs it once for each message, with the message as standard input. \
-            Exit code 0 acknowledges the message. A command that runs longer than --lease is \
-            killed. Its environment has PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
-            PINGCTL_MESSAGE_FROM (if the sender is known), PINGCTL_MESSAGE_VIA, \
-            PINGCTL_MESSAGE_ATTEMPT and PINGCTL_MESSAGE_RECEIVED_AT.
+            Without a command, a message is acknowledged when it has been shown. In a pipe, that \
+            is when the program behind it has read the line; a slow one gets few messages at a \
+            time, so that several share the work (not with -o json).
+
+            With a command after --, pingctl runs it once for each message, with the message as \
+            standard input. Exit code 0 acknowledges the message. A command that runs longer than \
+            --lease is killed. Its environment has PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
+            PINGCTL_MESSAGE_FROM (if the sender is known), PINGCTL_MESSAGE_TOPIC (if it has one), \
+            PINGCTL_MESSAGE_VIA, PINGCTL_MESSAGE_ATTEMPT and PINGCTL_MESSAGE_RECEIVED_AT.
 
             Ctrl-C or SIGTERM ends pingctl after the messages that it has taken; a second one ends \
             it at once. The exit code is 2 if the command failed for some messages, and 1 if it \
@@ -31,6 +32,7 @@ struct ConsumeCommand: TableCommand {
             EXAMPLES
               pingctl consume mailer --no-pings
               pingctl consume audit --drain -o ndjson >> audit.log
+              pingctl consume jobs --topic resize -o ndjson | ./worker
               pingctl consume mailer --no-pings --lease 2m -- ./send-mail
               pingctl consume jobs --no-pings --start next -- sh -c 'jq .job | xargs ./run'
             """
@@ -60,11 +62,6 @@ struct ConsumeCommand: TableCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    /// How long the node holds a request while no message comes.
-    private static let pollTimeout = Duration.seconds(30)
-    /// Messages that are shown and acknowledged at a time.
-    private static let pageLimit = 1_000
-
     func validate() throws {
         guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }
     }
@@ -75,83 +72,8 @@ struct ConsumeCommand: TableCommand {
         }
         let client = try connection.client(environment: session.environment)
         CommandRun.prepare(client.pool, session.console)
-        var polling = Polling(client, staying.reconnection(session.console))
-        var table = MessageTable(session.console)
-        var (left, finished, failed) = (count ?? .max, 0, 0)
-        while left > 0 {
-            let target = consumer.target(
-                limit: command.isEmpty ? min(left, Self.pageLimit) : 1,
-                wait: drain ? nil : Self.pollTimeout
-            )
-            let request = client.request(target, waiting: drain ? .zero : Self.pollTimeout)
-            guard let page = try polling.next(request, for: LeaseBody.self) else { break }
-            for sentence in page.body.missed { session.console.complain(sentence) }
-            let messages = page.body.messages
-            guard let first = messages.first else {
-                if drain, page.body.missed.isEmpty { break }
-                polling.slowDown()
-                continue
-            }
-            left -= min(left, messages.count)
-            if command.isEmpty {
-                session.show(page.bytes, listing: "messages") {
-                    table.rendered(messages.map(\.message), for: session.console)
-                }
-            } else if let reason = try run(first, client, session) {
-                failed += 1
-                let time = first.attempt == 1 ? "" : " (attempt \(first.attempt))"
-                session.console.complain("message \(first.message.seq)\(time): \(reason)")
-                continue
-            }
-            let sequences = messages.map(\.message.seq)
-            let acknowledgement = client.acknowledging(sequences, by: consumer.name)
-            // An interruption does not stop this: the messages have been dealt with.
-            let result = try polling.next(
-                acknowledgement,
-                for: AckResultBody.self,
-                isStoppable: false
-            )
-            for sentence in result?.body.missed(by: consumer.name) ?? [] {
-                session.console.complain(sentence)
-            }
-            finished += 1
-        }
-        return failed == 0 ? .done : finished == 0 ? .no : .partly
-    }
-
-    /// Runs the command for one message, and passes its output on.
-    ///
-    /// - Returns: why it has failed; `nil` if it has not.
-    private func run(
-        _ leased: LeaseBody.Leased,
-        _ client: GatewayClient,
-        _ session: CommandContext
-    ) throws(PingctlError) -> String? {
-        let message = leased.message
-        guard let base64 = message.base64, let payload = Data(base64Encoded: base64) else {
-            throw .foreignAnswer(status: 200, client.server)
-        }
-        var variables = session.environment
-        variables["PINGCTL_CONSUMER"] = consumer.name
-        variables["PINGCTL_MESSAGE_SEQ"] = "\(message.seq)"
-        variables["PINGCTL_MESSAGE_FROM"] = message.from
-        variables["PINGCTL_MESSAGE_VIA"] = message.via
-        variables["PINGCTL_MESSAGE_ATTEMPT"] = "\(leased.attempt)"
-        variables["PINGCTL_MESSAGE_RECEIVED_AT"] = message.receivedAt
-        var run: CommandRun
-        do {
-            run = try CommandRun(
-                command,
-                variables: variables,
-                input: Array(payload),
-                outputLimitBytes: nil,
-                lease: consumer.lease
-            )
-        } catch {
-            return CommandRun.sentence(of: error, command[0])
-        }
-        try run.finish(in: client.pool, session.console)
-        return run.failure
+        var loop: ConsumeLoop = ConsumeLoop(self, client, session)
+        return try loop.run()
     }
 }
 
@@ -188,20 +110,34 @@ struct ConsumerOptions: ParsableArguments {
     @Flag(help: "Skip ping/pong messages (pingctl ping, pingd --ping).")
     var noPings = false
 
+    @Option(
+        help: ArgumentHelp(
+            "Take only messages with this topic; repeatable. (default: all messages)",
+            valueName: "name"
+        )
+    )
+    var topic: [String] = []
+
+    private static let longestLease: Duration = .seconds(3_600)
+
     func validate() throws {
         try ConsumerNames.check(name)
-        guard lease >= .seconds(1), lease <= .seconds(3_600) else {
+        guard lease >= .seconds(1), lease <= Self.longestLease else {
             throw ValidationError("--lease must be 1s to 1h")
         }
     }
 
     /// `GET /messages` under the name.
-    func target(limit: Int, wait: Duration?) -> String {
-        "/messages"
-            + QueryText([
-                "consumer": name, "lease": lease.text, "start": start.rawValue,
-                "limit": "\(limit)", "wait": wait?.text, "pings": noPings ? "false" : nil,
-            ]).text
+    ///
+    /// - `margin`: is added to the lease, as far as the node allows.
+    func target(limit: Int, wait: Duration?, margin: Duration = .zero) -> String {
+        var query: QueryText = QueryText([
+            "consumer": name, "lease": min(lease + margin, Self.longestLease).text,
+            "start": start.rawValue, "limit": "\(limit)", "wait": wait?.text,
+            "pings": noPings ? "false" : nil,
+        ])
+        for name in topic { query.append("topic", name) }
+        return "/messages" + query.text
     }
 }
 

@@ -32,6 +32,17 @@ enum JSONElements {
         return nil
     }
 
+    /// The same elements as printable ndjson.
+    static func lines(of key: String, in json: [UInt8]) -> [UInt8] {
+        var lines: [UInt8] = []
+        lines.reserveCapacity(json.count)
+        for element in elements(of: key, in: json) ?? [] {
+            lines += element
+            lines.append(0x0A)
+        }
+        return printable(lines)
+    }
+
     /// The same value, with `\u` escapes for control characters beyond ASCII and invisible ones.
     ///
     /// JSON has such characters only within strings, where the escape means the same.

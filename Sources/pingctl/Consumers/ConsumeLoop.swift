@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FoundationEssentials
+import GatewayAPI
+
+/// The work of `pingctl consume`: leases messages, hands them on, and acknowledges them.
+struct ConsumeLoop {
+    private typealias Page = GatewayClient.DecodedReply<LeaseBody>
+
+    /// How long the node holds a request while no message comes.
+    private static let pollTimeout: Duration = .seconds(30)
+
+    private let options: ConsumeCommand
+    private let client: GatewayClient
+    private let session: CommandContext
+    private var polling: Polling
+    private var table: MessageTable
+    /// `nil` unless lines go into a pipe.
+    private var feeder: PipeFeeder?
+
+    init(_ options: ConsumeCommand, _ client: GatewayClient, _ session: CommandContext) {
+        (self.options, self.client, self.session) = (options, client, session)
+        polling = Polling(client, options.staying.reconnection(session.console))
+        table = MessageTable(session.console)
+        guard options.command.isEmpty, session.format != .json else { return }
+        feeder = PipeFeeder(
+            lease: options.consumer.lease,
+            isFinite: options.drain || options.count != nil
+        )
+    }
+
+    mutating func run() throws(PingctlError) -> ExitStatus {
+        var (left, finished, failed) = (options.count ?? .max, 0, 0)
+        while left > 0 {
+            // Messages that a slow reader has not got belong to a drain too.
+            let isOwed: Bool = feeder?.returnTime.map { $0 > .now } ?? false
+            guard let page = try lease(upTo: left) else { break }
+            for sentence in page.body.missed { session.console.complain(sentence) }
+            guard let first = page.body.messages.first else {
+                if options.drain, page.body.missed.isEmpty, !isOwed { break }
+                polling.slowDown()
+                continue
+            }
+            if options.command.isEmpty {
+                left -= min(left, try show(page))
+                continue
+            }
+            left -= 1
+            if let reason = try runCommand(for: first) {
+                failed += 1
+                let time = first.attempt == 1 ? "" : " (attempt \(first.attempt))"
+                session.console.complain("message \(first.message.seq)\(time): \(reason)")
+            } else {
+                try acknowledge([first])
+                finished += 1
+            }
+        }
+        return failed == 0 ? .done : finished == 0 ? .no : .partly
+    }
+
+    /// Returns `nil` after SIGINT or SIGTERM.
+    private mutating func lease(upTo count: Int) throws(PingctlError) -> Page? {
+        session.console.endIfUnread()
+        let hasCommand: Bool = !options.command.isEmpty
+        let target: String = options.consumer.target(
+            limit: hasCommand ? 1 : min(count, feeder?.pace.limit ?? PagePace.largestPage),
+            wait: options.drain ? nil : Self.pollTimeout,
+            margin: hasCommand ? CommandRun.margin : .zero
+        )
+        let request = client.request(target, waiting: options.drain ? .zero : Self.pollTimeout)
+        return try polling.next(request, for: LeaseBody.self)
+    }
+
+    /// Shows and acknowledges messages; returns how many.
+    private mutating func show(_ page: Page) throws(PingctlError) -> Int {
+        let messages: [LeaseBody.Leased] = page.body.messages
+        guard var feeder else {
+            session.show(page.bytes, listing: "messages") {
+                table.rendered(messages.map(\.message), for: session.console)
+            }
+            try acknowledge(messages[...])
+            return messages.count
+        }
+        let text: [UInt8] =
+            session.format == .table
+            ? Array(table.rendered(messages.map(\.message), for: session.console).utf8)
+            : JSONElements.lines(of: "messages", in: page.bytes)
+        defer { self.feeder = feeder }
+        return try feeder.feed(text, count: messages.count) { range throws(PingctlError) in
+            try acknowledge(messages[range])
+        }
+    }
+
+    private mutating func acknowledge(_ messages: ArraySlice<LeaseBody.Leased>) throws(PingctlError)
+    {
+        let name: String = options.consumer.name
+        // Neither a signal nor the end of the reader stops this: the messages have been dealt with.
+        client.pool.output = nil
+        defer { client.pool.output = session.console }
+        let result = try polling.next(
+            client.acknowledging(messages.map(\.message.seq), by: name),
+            for: AckResultBody.self,
+            isStoppable: false
+        )
+        for sentence in result?.body.missed(by: name) ?? [] { session.console.complain(sentence) }
+    }
+
+    /// Runs the command for one message, and passes its output on.
+    ///
+    /// - Returns: why it has failed; `nil` if it has not.
+    private func runCommand(for leased: LeaseBody.Leased) throws(PingctlError) -> String? {
+        let message = leased.message
+        guard let base64 = message.base64, let payload = Data(base64Encoded: base64) else {
+            throw .foreignAnswer(status: 200, client.server)
+        }
+        var variables = session.environment
+        variables["PINGCTL_CONSUMER"] = options.consumer.name
+        variables["PINGCTL_MESSAGE_SEQ"] = "\(message.seq)"
+        variables["PINGCTL_MESSAGE_FROM"] = message.from
+        variables["PINGCTL_MESSAGE_TOPIC"] = message.topic
+        variables["PINGCTL_MESSAGE_VIA"] = message.via
+        variables["PINGCTL_MESSAGE_ATTEMPT"] = "\(leased.attempt)"
+        variables["PINGCTL_MESSAGE_RECEIVED_AT"] = message.receivedAt
+        var run: CommandRun
+        do {
+            run = try CommandRun(
+                options.command,
+                variables: variables,
+                input: Array(payload),
+                outputLimitBytes: nil,
+                lease: options.consumer.lease
+            )
+        } catch {
+            return CommandRun.sentence(of: error, options.command[0])
+        }
+        try run.finish(in: client.pool, session.console)
+        return run.failure
+    }
+}
