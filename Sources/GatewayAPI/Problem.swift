@@ -19,6 +19,8 @@ package struct ProblemBody: APIBody {
     package var field: String?
     /// In a batch: the number of the line that was refused, from 1.
     package var line: Int?
+    /// With `idempotency-key-reused` of a batch: the messages of the batch that has the key.
+    package var messages: Int?
     /// The limit that was exceeded, in bytes.
     package var limit: Int?
     /// With `metadata-too-large`: how many bytes the metadata would have had.
@@ -53,6 +55,7 @@ package struct ProblemBody: APIBody {
         json.member("retryable", retryable)
         json.member("field", field)
         json.member("line", line)
+        json.member("messages", messages)
         json.member("limit", limit)
         json.member("bytes", bytes)
         json.member("left", left)

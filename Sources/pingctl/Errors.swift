@@ -46,6 +46,10 @@ enum PingctlError: Error, Equatable {
     case notRelayed
     /// The node has no such path yet.
     case outdated(GatewayURL)
+    /// The member that `--node` names has no such path yet.
+    case outdatedMember(String)
+    /// An earlier run has sent something else from this line on, under the same idempotency key.
+    case otherLines(from: Int)
     /// The file is not one in which `pingctl events` remembers its place.
     case foreignBookmark(path: String)
     /// The file remembers the place in another node's events.
@@ -80,11 +84,11 @@ extension PingctlError {
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
             .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
-            .notUTF8, .invalidTemplate, .unusableCredentials:
+            .notUTF8, .invalidTemplate, .unusableCredentials, .otherLines:
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
-        case .foreignAnswer, .outdated: .unreachable
+        case .foreignAnswer, .outdated, .outdatedMember: .unreachable
         case .transfer(let error, _): Self.exitStatus(of: error)
         case .problem(let problem): Self.exitStatus(of: problem)
         }
@@ -99,6 +103,23 @@ extension PingctlError {
         // A reverse proxy says so while the node behind it starts anew (RFC 9110 §15.6.3).
         case .foreignAnswer(502...504, _): true
         default: exitStatus == .tryAgain
+        }
+    }
+
+    /// Whether the node may have carried out the request that has failed so.
+    var mayHaveBeenCarriedOut: Bool {
+        switch self {
+        case .transfer(let error, _):
+            switch error {
+            case .answerTimedOut, .connectionLost, .noResponse, .silent, .answerTooLarge, .other:
+                true
+            default: false
+            }
+        case .foreignAnswer(let status, _): status >= 500
+        case .problem(let problem):
+            ["idempotency-key-in-flight", "idempotency-key-interrupted"].contains(problem.code)
+                || problem.status >= 500 && problem.status != 507 && !problem.retryable
+        default: false
         }
     }
 
@@ -191,6 +212,11 @@ extension PingctlError {
             "--node does not work with this command; ask that member directly, with --url"
         case .outdated(let server):
             "\(server) does not know this request; update its pingd, or check the URL (--url)"
+        case .outdatedMember(let name):
+            "\(name) does not know this request; update its pingd, or ask another member (--node)"
+        case .otherLines(let line):
+            "from line \(line) on, the input or the options differ from those of an earlier run "
+                + "with this --idempotency-key; restore them, or send what is new with another key"
         case .foreignBookmark(let path):
             "\(path) was not written by pingctl events, so it is not changed; name another file "
                 + "with --state"

@@ -134,12 +134,12 @@ import Testing
         #expect(outcome.errors.contains("Line 2001: dead"))
     }
 
-    @Test func `an older node, UTF-16 and a second content are named`() throws {
+    @Test func `an older node, UTF-32 and a second content are named`() throws {
         let server = try CannedServer(.problem(405, "method-not-allowed", detail: "No."))
         let (pingctl, arguments) = (try TestProgram("pingctl"), ["send", "--lines"])
         let url = ["--url", server.url]
         #expect(try pingctl.run(arguments + url, input: "a").errors.contains("update its pingd"))
-        let wide = try pingctl.run(arguments + url, input: [0xFF, 0xFE, 0x61, 0, 0x0A, 0])
+        let wide = try pingctl.run(arguments + url, input: [0xFF, 0xFE, 0, 0, 0x61, 0, 0, 0])
         #expect(wide.status == 64 && wide.errors.contains("standard input is not UTF-8"))
         #expect(try pingctl.run(arguments + ["--text", "a"] + url).status == 64)
         #expect(server.requests.count == 1)

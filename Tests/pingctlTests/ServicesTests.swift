@@ -26,4 +26,24 @@ import Testing
         #expect(try run("services", "apo").errors.contains(#"the nearest name is "api""#))
         #expect(try run("members", "-o", "template={{service}}").status == 64)
     }
+
+    @Test(arguments: [("/services", "old does not know"), ("/nodes/old/services", "http://")])
+    func `the node that is too old for a request is named`(path: String, said: String) throws {
+        let server = try CannedServer(
+            .problem(404, "not-found", detail: "There is nothing at \(path).")
+        )
+        let outcome = try TestProgram("pingctl")
+            .run(["services", "--node", "old", "--url", server.url])
+        #expect(outcome.status == 69 && outcome.errors.hasPrefix("pingctl: " + said))
+    }
+
+    @Test(arguments: ["parameter", "field"])
+    func `an option that a node does not know points to its version`(kind: String) throws {
+        let detail = #"Unknown \#(kind) \"service\"; did you mean serve?"#
+        let server = try CannedServer(.problem(400, "invalid-request", detail: detail))
+        let outcome = try TestProgram("pingctl")
+            .run(["send", "--service", "api", "--text", "a", "--url", server.url])
+        #expect(outcome.status == 64 && outcome.errors.contains("older than pingctl"))
+        #expect(!outcome.errors.contains("did you mean"))
+    }
 }

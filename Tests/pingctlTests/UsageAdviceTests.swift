@@ -115,7 +115,7 @@ import Testing
         .foreignAnswer(status: 401, server), .foreignAnswer(status: 407, server),
         .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
         .membersUnknown(node: "x"), .unusableCredentials("x; y"),
-        .exhausted(errno: 24),
+        .exhausted(errno: 24), .outdatedMember("x"), .otherLines(from: 1),
     ]
     private static let losses: [TransferError] = [
         .unknownHost, .connectionFailed(errno: 111), .connectionTimedOut, .proxyFailed("p"),

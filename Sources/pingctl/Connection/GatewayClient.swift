@@ -23,8 +23,6 @@ struct GatewayClient {
         var status: Int
         var body: Body
         var bytes: [UInt8]
-        /// See `HTTPReply.isReplay`.
-        var isReplay: Bool = false
     }
 
     /// Sends a GET, or a POST when there is something to upload, or what `method` says.
@@ -105,12 +103,7 @@ struct GatewayClient {
     ) throws(PingctlError) -> DecodedReply<Body> {
         if (200..<300).contains(reply.status) || accepted.contains(reply.status) {
             if reply.isJSON, let body = Self.decoded(type, from: reply.body) {
-                return DecodedReply(
-                    status: reply.status,
-                    body: body,
-                    bytes: reply.body,
-                    isReplay: reply.isReplay
-                )
+                return DecodedReply(status: reply.status, body: body, bytes: reply.body)
             }
         }
         throw refusal(reply)
@@ -127,7 +120,9 @@ struct GatewayClient {
             let problem = try? JSONDecoder().decode(ProblemBody.self, from: Data(reply.body))
         else { return .foreignAnswer(status: reply.status, server) }
         let error = PingctlError.problem(problem)
-        return member != nil && error.isUnknownPath ? .outdated(server) : error
+        guard let member, error.isUnknownPath else { return error }
+        // The member gets the path without `/nodes/NAME`, and each names the path that it lacks.
+        return problem.detail.contains("/nodes/") ? .outdated(server) : .outdatedMember(member)
     }
 }
 

@@ -118,11 +118,19 @@ final class TransferPool {
 
 /// Signals that end a wait in a `TransferPool`.
 enum Signals {
-    private static let isInterrupted = Atomic<Bool>(false)
+    /// SIGINT or SIGTERM, if one has come; otherwise 0.
+    private static let interruption: Atomic<Int32> = Atomic<Int32>(0)
     private static let writeEnd = Atomic<Int32>(-1)
 
     /// Whether SIGINT or SIGTERM has come since it is watched for.
-    static var haveInterrupted: Bool { isInterrupted.load(ordering: .sequentiallyConsistent) }
+    static var haveInterrupted: Bool { interruption.load(ordering: .sequentiallyConsistent) != 0 }
+
+    /// Ends the process by the signal that has come, so that a shell's loop ends too.
+    static func endAsInterrupted() -> Never {
+        let number: Int32 = interruption.load(ordering: .sequentiallyConsistent)
+        raise(number)
+        exit(128 + number)
+    }
 
     /// Lets signals through that the parent process may have blocked: threads of Dispatch do, and
     /// programs inherit it.
@@ -139,7 +147,7 @@ enum Signals {
     static func watch(_ signals: [Int32]) -> Int32? {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { return nil }
-        isInterrupted.store(false, ordering: .sequentiallyConsistent)
+        interruption.store(0, ordering: .sequentiallyConsistent)
         for end in ends {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
@@ -150,7 +158,7 @@ enum Signals {
         action.__sigaction_handler.sa_handler = { signal in
             let before = errno
             if signal != SIGCHLD {
-                Signals.isInterrupted.store(true, ordering: .sequentiallyConsistent)
+                Signals.interruption.store(signal, ordering: .sequentiallyConsistent)
             }
             var byte: UInt8 = 0
             _ = write(Signals.writeEnd.load(ordering: .sequentiallyConsistent), &byte, 1)

@@ -4,8 +4,8 @@ import Glibc
 
 /// Reads a file or a pipe line by line, and tells when the next line would have to be waited for.
 ///
-/// A byte-order mark at the beginning, and the LF or CRLF of each line, are removed. Empty lines
-/// are counted and skipped.
+/// The LF or CRLF of each line is removed, and empty lines are counted and skipped. `InputDecoder`
+/// deals with the encoding.
 final class InputLines {
     struct Line: Equatable {
         /// Counts from 1.
@@ -14,14 +14,21 @@ final class InputLines {
     }
 
     private static let pieceBytes: Int = 256 << 10
+    /// An input with a CR and without an LF in so many bytes has lines that end with CR alone.
+    private static let sampleBytes: Int = 1 << 20
 
     /// The name of the input, for messages.
     let name: String
+    /// What `Signals.watch` returned: SIGINT and SIGTERM end a wait.
+    var signals: Int32?
     private let descriptor: Int32
+    private var decoder: InputDecoder = InputDecoder()
+    /// The last byte of a line.
+    private var lineEnd: UInt8 = 0x0A
     private var buffer: [UInt8] = []
     /// Where the next line begins in `buffer`.
     private var start: Int = 0
-    /// `buffer` has no line feed between `start` and here.
+    /// `buffer` has no end of a line between `start` and here.
     private var searched: Int = 0
     private var number: Int = 0
     private var hasEnded: Bool = false
@@ -41,15 +48,20 @@ final class InputLines {
 
     /// Whether the next line has to be waited for.
     var pauses: Bool {
-        !hasEnded && !buffer[searched...].contains(0x0A) && !isReadable(waits: false)
+        !hasEnded && !buffer[searched...].contains(lineEnd) && !isReadable(waits: false)
     }
 
-    /// Returns the next line; `nil` at the end, or if the input pauses and `waits` is false.
+    /// Returns the next line.
+    ///
+    /// Returns `nil` at the end, after a signal, or if the input pauses and `waits` is false.
     func next(waits: Bool) throws(PingctlError) -> Line? {
         while true {
-            let feed = buffer[searched...].firstIndex(of: 0x0A)
+            let feed = buffer[searched...].firstIndex(of: lineEnd)
+            guard feed != nil || !decoder.isInvalid else {
+                throw .notUTF8(path: number == 0 ? name : "line \(number + 1) of \(name)")
+            }
             if let end = feed ?? (hasEnded && start < buffer.count ? buffer.count : nil) {
-                if let line = try takeLine(upTo: end) { return line }
+                if let line = takeLine(upTo: end) { return line }
                 continue
             }
             searched = buffer.count
@@ -62,24 +74,33 @@ final class InputLines {
         }
     }
 
-    private func takeLine(upTo end: Int) throws(PingctlError) -> Line? {
+    private func takeLine(upTo end: Int) -> Line? {
         var bytes = buffer[start..<end]
         start = min(end + 1, buffer.count)
         searched = start
         number += 1
-        if number == 1 {
-            guard !bytes.starts(with: [0xFF, 0xFE]), !bytes.starts(with: [0xFE, 0xFF]) else {
-                throw .notUTF8(path: name)
-            }
-            if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { bytes = bytes.dropFirst(3) }
-        }
         if bytes.last == 0x0D { bytes = bytes.dropLast() }
+        if bytes.first == 0x0A { bytes = bytes.dropFirst() }
         return bytes.isEmpty ? nil : Line(number: number, bytes: Array(bytes))
     }
 
     private func isReadable(waits: Bool) -> Bool {
-        var input = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        return poll(&input, 1, waits ? -1 : 0) > 0 || waits
+        var watched: [pollfd] = [descriptor, signals ?? -1].map {
+            pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
+        }
+        guard !Signals.haveInterrupted else { return false }
+        let count: Int32 = poll(&watched, 2, waits ? -1 : 0)
+        return !Signals.haveInterrupted && (count > 0 || waits)
+    }
+
+    /// Looks for lines that end with CR alone, as classic Mac OS and some spreadsheets write them.
+    private func chooseLineEnd() {
+        guard number == 0, lineEnd == 0x0A, hasEnded || buffer.count >= Self.sampleBytes else {
+            return
+        }
+        let sample: ArraySlice<UInt8> = buffer.prefix(Self.sampleBytes)
+        guard !sample.contains(0x0A), sample.contains(0x0D) else { return }
+        (lineEnd, searched) = (0x0D, 0)
     }
 
     private func readMore() throws(PingctlError) {
@@ -88,12 +109,13 @@ final class InputLines {
         let failure = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.pieceBytes) {
             let count = read(descriptor, $0.baseAddress, $0.count)
             guard count >= 0 else { return errno }
-            buffer.append(contentsOf: $0[..<count])
+            decoder.decode(UnsafeBufferPointer(rebasing: $0[..<count]), to: &buffer)
             hasEnded = count == 0
             return 0
         }
         guard [0, EINTR, EAGAIN].contains(failure) else {
             throw .unreadableFile(path: name, errno: failure)
         }
+        chooseLineEnd()
     }
 }

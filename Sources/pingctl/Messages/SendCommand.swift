@@ -29,7 +29,8 @@ struct SendCommand: NodeCommand {
             skipped. pingctl sends them in order and in batches, at once if the input pauses. \
             --timeout holds for each batch. Lines that fail are reported on standard error, and \
             pingctl stops if a whole batch does. With --durable it also lists the ids of each \
-            batch, for pingctl receipt.
+            batch, for pingctl receipt. With --durable and --idempotency-key, the same command \
+            sends only the rest of an input that it did not finish, or that has grown.
 
             EXAMPLES
               pingctl send --key ping --value 0
@@ -48,6 +49,8 @@ struct SendCommand: NodeCommand {
 
     static let isAlone: String =
         "nothing was sent, because there is no other member; see pingctl members"
+    static let isReplay: String =
+        "not sent again: this is the result of the first request with this --idempotency-key"
 
     @Option(
         help: ArgumentHelp(
@@ -129,7 +132,7 @@ struct SendCommand: NodeCommand {
             throw ValidationError("--lines reads standard input or --file; leave out the content")
         }
         if let idempotencyKey {
-            let limit = lines ? 255 - LineSender.keySuffixBytes : 255
+            let limit = lines ? 255 - BatchPoster.keySuffixBytes : 255
             guard (1...limit).contains(idempotencyKey.utf8.count),
                 idempotencyKey.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
             else {
@@ -179,23 +182,19 @@ struct SendCommand: NodeCommand {
             return try sender.send(InputLines(message.file ?? "-"))
         }
         let (target, upload) = order.request(carrying: try message.payload())
-        do {
-            let answer = try node.ask(
-                target,
-                uploading: upload,
-                fields: idempotencyKey.map { ["Idempotency-Key: \($0)"] } ?? [],
-                for: SendResultBody.self,
-                waiting: GatewayClient.grace
-            )
+        var request: TransferRequest = node.request(
+            target,
+            uploading: upload,
+            waiting: GatewayClient.grace
+        )
+        request.fields = idempotencyKey.map { ["Idempotency-Key: \($0)"] } ?? []
+        do throws(PingctlError) {
+            let reply: HTTPReply = try node.pool.perform(request)
+            if reply.isReplay { session.console.complain(Self.isReplay) }
+            let answer = try node.answer(to: reply, for: SendResultBody.self)
             let results = answer.body.results
             session.show(answer.bytes, listing: "results") {
                 results.isEmpty ? "" : DeliveryTable.rendered(results, for: session.console)
-            }
-            if answer.isReplay {
-                session.console.complain(
-                    "not sent again: this is the result of the first request with this "
-                        + "--idempotency-key"
-                )
             }
             if results.isEmpty { session.console.complain(Self.isAlone) }
             let isKept = durable && wait == nil && answer.body.failed == 0
@@ -206,6 +205,11 @@ struct SendCommand: NodeCommand {
                 format == .table
             {
                 session.console.write(DeliveryTable.rendered(results, for: session.console))
+            }
+            if case .transfer = error, error.mayHaveBeenCarriedOut, idempotencyKey == nil {
+                session.console.complain(
+                    "the message may have been sent; --idempotency-key makes a retry safe"
+                )
             }
             throw error
         }
