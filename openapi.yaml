@@ -371,7 +371,8 @@ paths:
       summary: Removes a dead member from the lists
       description: |
         Removes a member that died or left from the lists of this node and of every other pingd
-        node. They also stop looking for it. If the member comes back, it is a member as before.
+        node. They also stop looking for it, and cancel the durable messages that wait for it. If
+        the member comes back, it is a member as before.
 
         In a Serf cluster (`--serf`), Serf's agents forget it too, as after
         `serf force-leave -prune`. Other memberlist programs forget dead members by themselves.
@@ -700,7 +701,8 @@ paths:
             seconds after a crash the message waits instead, in case the member restarts.
             `idempotency-key-in-flight`: the request with this key is still in progress.
             `idempotency-key-interrupted`: the node stopped during the request with this key, which
-            may have been carried out. `no-journal`: durable messages need `--data-dir`.
+            is not durable, and may have been carried out. `no-journal`: durable messages need
+            `--data-dir`.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -803,7 +805,7 @@ paths:
                 code: node-stopped
                 retryable: false
         '507':
-          description: '`outbox-full`: too many durable messages are waiting.'
+          description: '`outbox-full`: too many durable messages wait for the member in `members`.'
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -826,8 +828,9 @@ paths:
         have not left when the `timeout` ends fail with `timed-out`, or with `connection-refused`
         if the member's port refuses.
 
-        **`durable`** stores all lines in one commit. If the outbox is full, the request waits for
-        room until its `timeout`. **`Idempotency-Key`** works as in `POST /send`.
+        **`durable`** stores all lines in one commit. If a recipient's share of the outbox is full,
+        the request waits for room until its `timeout`. **`Idempotency-Key`** works as in
+        `POST /send`.
       tags: [messages]
       parameters:
         - name: wait
@@ -987,6 +990,10 @@ paths:
         of the demo have their own space, 10,000 or 4 MiB at most, so they do not displace other
         messages.
 
+        With `--data-dir` it also keeps, up to 1 GiB, every message that a consumer has not
+        acknowledged, and every durable message that no reader has fetched. A message is fetched
+        when it is in a response of this request or of `GET /events`, unless that has `peek`.
+
         **Reading on.** Numbers grow by one with each message, whatever the filter, and are never
         used again. To continue, set `after` to `next` minus one. With `wait`, the response comes
         with the next message, or with an empty list when the wait ends. A response ends early with
@@ -1019,8 +1026,8 @@ paths:
         - name: consumer
           in: query
           description: >-
-            Lease messages to this name. Can be combined with `lease`, `start`, `limit`, `wait` and
-            `pings`.
+            Lease messages to this name. Can be combined with `lease`, `start`, `limit`, `wait`,
+            `topic` and `pings`.
           schema: { $ref: '#/components/schemas/ConsumerName' }
           example: mailer
         - name: lease
@@ -1061,6 +1068,19 @@ paths:
             `pong`. A consumer that leaves them out does not get the skipped ones later either.
           schema: { type: boolean, default: true }
           example: false
+        - name: topic
+          in: query
+          description: >-
+            Only messages with one of these topics. Repeatable. A consumer keeps the topics of its
+            first request; later requests name the same, or none.
+          schema:
+            type: array
+            minItems: 1
+            maxItems: 16
+            items: { $ref: '#/components/schemas/Topic' }
+          style: form
+          explode: true
+        - $ref: '#/components/parameters/Peek'
       responses:
         '200':
           description: The messages, oldest first.
@@ -1090,6 +1110,7 @@ paths:
         '409':
           description: >-
             `no-journal`: the node has no `--data-dir`. `too-many-consumers`: there are already 64.
+            `consumer-topics-differ`: the consumer was created with other topics.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1191,6 +1212,74 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /outbox:
+    get:
+      operationId: listOutbox
+      summary: Durable messages that wait at this node, by recipient
+      tags: [messages]
+      parameters:
+        - name: to
+          in: query
+          description: Only the messages for this member.
+          schema: { type: string }
+          example: node2
+      responses:
+        '200':
+          description: What waits, and why.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Outbox' }
+              example:
+                messages: 1200
+                bytes: 98400
+                recipients:
+                  - name: node2
+                    messages: 1200
+                    bytes: 98400
+                    ageSeconds: 340
+                    expiresAt: '2026-11-23T22:00:01.250Z'
+                    reason: member-away
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/NoJournal' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /outbox/{name}:
+    delete:
+      operationId: cancelOutbox
+      summary: Cancel the durable messages that wait for a member
+      description: >-
+        Their copies fail with `given-up`. If the member is alive, those that are on their way may
+        still arrive.
+      tags: [messages]
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: The member's name, percent-encoded, without control characters.
+          schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
+          example: node2
+      responses:
+        '200':
+          description: What was cancelled, which may be nothing.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Cancelled' }
+              example: { node: node1, messages: 1200, bytes: 98400 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404':
+          description: '`unknown-member`: no member has this name, and no message waits for it.'
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '409': { $ref: '#/components/responses/NoJournal' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /consumers:
     get:
       operationId: listConsumers
@@ -1204,7 +1293,7 @@ paths:
               schema: { $ref: '#/components/schemas/Consumers' }
               example:
                 consumers:
-                  - { name: mailer, next: 1795384800000007, leased: 2, behind: 0 }
+                  - { name: mailer, next: 1795384800000007, leased: 2, behind: 0, lost: 0, topics: [] }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -1216,7 +1305,7 @@ paths:
     delete:
       operationId: forgetConsumer
       summary: Delete a consumer and its leases
-      description: Its dead letters stay.
+      description: The inbox no longer keeps messages for it. Its dead letters stay.
       tags: [messages]
       parameters:
         - name: name
@@ -1348,6 +1437,7 @@ paths:
             header by themselves.
           schema: { type: string, pattern: '^[0-9]{0,19}$' }
           example: '1795384800000000'
+        - $ref: '#/components/parameters/Peek'
       responses:
         '200':
           description: The stream.
@@ -2795,7 +2885,7 @@ paths:
             type: string
             enum:
               [self, status, members, history, probes, samples, metrics, owner, coordinates, rtt,
-               services]
+               services, outbox]
           example: self
       responses:
         '200':
@@ -3347,6 +3437,13 @@ components:
         How long to wait for the members, from `1ms` to `60s`. A change asks them twice. Only with
         `scope=cluster`.
       schema: { $ref: '#/components/schemas/SendTimeout' }
+    Peek:
+      name: peek
+      in: query
+      description: >-
+        `true` for a client that only looks, such as a dashboard. Durable messages then go on
+        waiting for their reader. Not with `consumer`.
+      schema: { type: boolean }
     IdempotencyKey:
       name: Idempotency-Key
       in: header
@@ -4108,6 +4205,12 @@ components:
           type: array
           description: The members that did not answer in time, and may still list it.
           items: { type: string }
+        cancelled:
+          type: array
+          description: >-
+            The durable messages for the member that nodes have deleted. A node whose `--http-allow`
+            lacks `read` deletes its messages too, but is missing here.
+          items: { $ref: '#/components/schemas/Cancelled' }
     SendRequest:
       type: object
       description: >-
@@ -4224,6 +4327,7 @@ components:
             - expired
             - given-up
             - no-lane
+        reason: { $ref: '#/components/schemas/OutboxReason' }
     SendResult:
       type: object
       required: [id, sent, failed, results]
@@ -4740,6 +4844,71 @@ components:
                 minimum: 0
                 description: >-
                   Messages that the consumer has not had. Pings count only if it reads them.
+              lost:
+                type: integer
+                format: int64
+                minimum: 0
+                description: >-
+                  Messages that were deleted before the consumer had acknowledged them, since it was
+                  created. Dead letters count if they were deleted for lack of room; pings do not.
+              topics:
+                type: array
+                items: { $ref: '#/components/schemas/Topic' }
+                description: Empty if the consumer gets all messages.
+              idleSeconds:
+                type: integer
+                minimum: 0
+                description: >-
+                  How long messages have waited without a request of the consumer. Missing if no
+                  message waits.
+
+    Outbox:
+      type: object
+      required: [messages, bytes, recipients]
+      properties:
+        messages: { type: integer, minimum: 0, description: The copies for the listed members. }
+        bytes: { type: integer, format: int64, minimum: 0, description: Their size. }
+        recipients:
+          type: array
+          description: The members for which messages wait, sorted by name.
+          items: { $ref: '#/components/schemas/OutboxRecipient' }
+
+    OutboxRecipient:
+      type: object
+      required: [name, messages, bytes, ageSeconds, expiresAt, reason]
+      properties:
+        name: { type: string }
+        messages: { type: integer, minimum: 1 }
+        bytes:
+          type: integer
+          minimum: 0
+          description: The payloads, the names, and 64 bytes for each message.
+        ageSeconds:
+          type: integer
+          minimum: 0
+          description: How long the oldest message has waited.
+        expiresAt:
+          type: string
+          format: date-time
+          description: When the `ttl` of the oldest message ends.
+        reason: { $ref: '#/components/schemas/OutboxReason' }
+
+    OutboxReason:
+      type: string
+      description: >-
+        Why durable messages wait. `sending`: they are on their way. `member-away`: the member is
+        dead or has left. `inbox-full`: its inbox is full of messages that wait for their reader.
+        `not-confirmed`: it counts as alive, but cannot be reached or cannot store them. Later
+        versions may add reasons.
+      example: member-away
+
+    Cancelled:
+      type: object
+      required: [node, messages, bytes]
+      properties:
+        node: { type: string, description: The node whose outbox had the messages. }
+        messages: { type: integer, minimum: 0 }
+        bytes: { type: integer, format: int64, minimum: 0 }
     Messages:
       type: object
       required: [messages, next, oldest, gap]
@@ -5192,6 +5361,7 @@ components:
             - busy
             - call-lost
             - call-over
+            - consumer-topics-differ
             - deadline
             - delivery-failed
             - expectation-failed
@@ -5289,6 +5459,12 @@ components:
         results:
           type: array
           items: { $ref: '#/components/schemas/RecipientResult' }
+        messages:
+          type: integer
+          minimum: 0
+          description: >-
+            How many messages a batch has. With `idempotency-key-reused`, the batch that was sent
+            with the key.
         addresses:
           type: array
           items: { $ref: '#/components/schemas/AddressResult' }

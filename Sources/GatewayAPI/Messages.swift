@@ -153,6 +153,13 @@ package struct ConsumersBody: APIBody {
         package var leased: Int
         /// Messages that the consumer has not leased yet.
         package var behind: UInt64
+        /// Messages that were deleted before the consumer acknowledged them; `nil` from a node that
+        /// does not say.
+        package var lost: UInt64?
+        /// Empty if the consumer gets all messages; `nil` from a node without topics.
+        package var topics: [String]?
+        /// How long messages have waited without a request of the consumer; `nil` if none waits.
+        package var idleSeconds: Int?
 
         package init(name: String, next: UInt64, leased: Int, behind: UInt64) {
             self.name = name

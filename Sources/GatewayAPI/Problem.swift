@@ -19,8 +19,6 @@ package struct ProblemBody: APIBody {
     package var field: String?
     /// In a batch: the number of the line that was refused, from 1.
     package var line: Int?
-    /// With `idempotency-key-reused` of a batch: the messages of the batch that has the key.
-    package var messages: Int?
     /// The limit that was exceeded, in bytes.
     package var limit: Int?
     /// With `metadata-too-large`: how many bytes the metadata would have had.
@@ -33,6 +31,8 @@ package struct ProblemBody: APIBody {
     package var id: String?
     /// With `delivery-failed`: the result of every copy.
     package var results: [RecipientResultBody]?
+    /// For a batch: how many messages it has; with `idempotency-key-reused`, those of the first.
+    package var messages: Int?
     /// With `join-failed`: the result of every address.
     package var addresses: [JoinResultBody]?
 
@@ -55,13 +55,13 @@ package struct ProblemBody: APIBody {
         json.member("retryable", retryable)
         json.member("field", field)
         json.member("line", line)
-        json.member("messages", messages)
         json.member("limit", limit)
         json.member("bytes", bytes)
         json.member("left", left)
         json.member("members", members)
         json.member("id", id)
         json.member("results", results)
+        json.member("messages", messages)
         json.member("addresses", addresses)
         json.closeObject()
     }

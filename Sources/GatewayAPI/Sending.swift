@@ -103,6 +103,8 @@ package struct RecipientResultBody: APIBody {
     package var error: String?
     /// Why the copy failed, kebab-case, for programs; otherwise `nil`.
     package var code: String?
+    /// Why a copy waits in the outbox: the raw value of an `OutboxReason`; otherwise `nil`.
+    package var reason: String?
 
     package init(
         to: String,
@@ -136,6 +138,7 @@ package struct RecipientResultBody: APIBody {
         json.member("ms", ms)
         json.member("error", error)
         json.member("code", code)
+        json.member("reason", reason)
         json.closeObject()
     }
 }

@@ -2,14 +2,21 @@
 
 /// What a journal stores, and how much waits for its writer, at most.
 package struct JournalLimits: Equatable, Sendable {
-    /// Messages of the inbox, at least 1; above it the oldest are deleted.
-    package var inboxMessages = 100_000
-    /// Bytes of the inbox, with 64 for each message; above it the oldest messages are deleted.
-    package var inboxBytes = 256 * 1024 * 1024
+    /// Messages of the inbox, at least 1; `Retention.swift` says what happens at the limit.
+    package var inboxMessages: Int = .max
+    /// Bytes of the inbox, with 64 for each message.
+    package var inboxBytes: Int = 1 << 30
+    /// Whether a small disk lowers `inboxBytes`, when the journal is opened.
+    package var fitsInboxToDisk: Bool = false
+    package var inbox: Amount { Amount(messages: inboxMessages, bytes: inboxBytes) }
+    /// What stays of the durable messages that are owed to no reader, and as much of the others.
+    package var recent: Amount = Amount(messages: 10_000, bytes: 64 << 20)
+    /// How long a full inbox waits for a reader that is away, before it deletes its messages.
+    package var readerTimeout: Duration = .seconds(24 * 60 * 60)
     /// Pings and pongs, which have room of their own in the inbox.
-    var pingMessages: Int { min(inboxMessages, 10_000) }
-    /// Bytes of pings and pongs.
-    var pingBytes: Int { min(inboxBytes, 4 * 1024 * 1024) }
+    var pings: Amount {
+        Amount(messages: min(inboxMessages, 10_000), bytes: min(inboxBytes, 4 << 20))
+    }
 
     /// Named consumers; a further one is refused.
     package var consumers = 64
@@ -27,10 +34,12 @@ package struct JournalLimits: Equatable, Sendable {
     /// Streams of one peer whose position is stored; above it the one silent longest is deleted.
     package var streamsPerPeer = 4
 
-    /// Messages that wait in the outbox; a further one is refused.
-    package var outboxMessages = 100_000
-    /// Bytes of the messages that wait in the outbox; a message above it is refused.
-    package var outboxBytes = 256 * 1024 * 1024
+    /// Messages that wait in the outbox for one recipient; a further one is refused.
+    package var outboxMessages: Int = 100_000
+    /// Bytes of these messages; a message above it is refused.
+    package var outboxBytes: Int = 256 << 20
+    /// What waits for all recipients together.
+    package var outbox: Amount { Amount(messages: 10 * outboxMessages, bytes: 4 * outboxBytes) }
     /// Messages sent or expired whose status is still stored, without their payload.
     package var outboxFates = 10_000
 
@@ -45,7 +54,7 @@ package struct JournalLimits: Equatable, Sendable {
     package var members = 10_000
 
     /// Bytes of the database; an operation that needs more fails with `JournalError.limitReached`.
-    package var fileBytes = 2 * 1024 * 1024 * 1024
+    package var fileBytes: Int = 4 << 30
     /// Bytes of the write-ahead log.
     ///
     /// The log is above it only while another program reads the database all the time; until it
@@ -68,6 +77,28 @@ package struct JournalLimits: Equatable, Sendable {
     package var lockWait = Duration.seconds(1)
 
     package init() {}
+
+    /// The limits on a disk that has this many bytes for the database.
+    ///
+    /// The inbox takes half of them at most. On a full disk no consumer could acknowledge, so the
+    /// backlog would never shrink.
+    func fitted(toDisk bytes: Int) -> JournalLimits {
+        var limits = self
+        if fitsInboxToDisk { limits.inboxBytes = min(inboxBytes, max(recent.bytes, bytes / 2)) }
+        return limits
+    }
+
+    /// What may wait for one recipient, while the outbox holds this much.
+    ///
+    /// A recipient gets no more than is still free. So the shares shrink as the outbox fills, and
+    /// any number of dead members leave room for the others.
+    package func outboxShare(whileHolding all: Amount) -> Amount {
+        let free = outbox - all
+        return Amount(
+            messages: min(outboxMessages, free.messages),
+            bytes: min(outboxBytes, free.bytes)
+        )
+    }
 
     /// Free bytes that a backup needs: for its copy, and for the log, which grows meanwhile.
     ///

@@ -13,6 +13,19 @@ extension JournalStatistics {
         .gauge("outbox_held_bytes", "Bytes of those copies.", named: .outboxBytes) {
             $0.outboxBytes
         },
+        .gauge("inbox_owed_messages", "Messages of the inbox that wait for a reader.") {
+            $0.backlog.total.messages
+        },
+        .gauge("inbox_owed_bytes", "Bytes of those messages.") { $0.backlog.total.bytes },
+        .counter(
+            "inbox_owed_lost_messages",
+            "Messages that were deleted while they waited for a reader.",
+            by: "reader",
+            series: [
+                .init("consumer", named: "inbox-messages-lost-to-consumers") { $0.consumersLost },
+                .init("none", named: "inbox-messages-lost-unread") { $0.backlog.unreadLost },
+            ]
+        ),
         .counter("journal_commits", "Transactions that the journal has committed.") { $0.commits },
         .counter("journal_failures", "Journal commands that failed.") { $0.failures },
         .gauge(

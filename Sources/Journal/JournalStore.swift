@@ -40,6 +40,9 @@ package final class JournalStore: Sendable {
         let now = clock()
         let fresh = JournalState(identity: identity, firstSequence: firstSequence, wall: now.wall)
         let (state, run) = try file.prepare(fresh: fresh, at: now)
+        let limits = limits.fitted(
+            toDisk: file.bytes + min(BackupFile.freeBytes(in: directory), .max / 2)
+        )
         path = file.path
         self.limits = limits
         self.clock = clock
@@ -167,11 +170,17 @@ package struct JournalStatistics: Equatable, Sendable {
     package var messages = InboxRoom()
     /// The pings and pongs of the inbox.
     package var pings = InboxRoom()
+    /// The part of `messages` that is owed to readers.
+    package var backlog: Backlog = Backlog()
+    /// The sum of `ConsumerStatus.lost`, deleted consumers included.
+    package var consumersLost: UInt64 = 0
     package var inboxMessages: Int { messages.messages + pings.messages }
     package var inboxBytes: Int { messages.bytes + pings.bytes }
     package var inboxForgotten: UInt64 { messages.forgotten + pings.forgotten }
     package var outboxMessages = 0
     package var outboxBytes = 0
+    /// The number of the next message of the outbox.
+    package var outboxNext: UInt64 = 1
     /// The identity under which messages are posted to the outbox now.
     package var outboxIdentity: UInt64 = 0
     package var keys = 0

@@ -113,7 +113,7 @@ final class Writer {
             }
             if isWriting {
                 try transaction.trimInbox()
-                try transaction.state.save(connection)
+                try transaction.state.save(connection, over: state.consumers)
             }
             try connection.commit()
             state = transaction.state
@@ -152,8 +152,13 @@ final class Writer {
             statistics.inboxNext = state.inboxNext
             statistics.messages = state.messages
             statistics.pings = state.pings
-            statistics.outboxMessages = state.outboxMessages
-            statistics.outboxBytes = state.outboxBytes
+            statistics.backlog = state.backlog
+            statistics.consumersLost = state.consumers.reduce(state.backlog.formerConsumersLost) {
+                $0 + $1.lost
+            }
+            statistics.outboxMessages = state.outbox.messages
+            statistics.outboxBytes = state.outbox.bytes
+            statistics.outboxNext = state.outboxNext
             statistics.outboxIdentity = state.identity
             statistics.keys = state.keys
             statistics.deadLetters = state.deadLetters

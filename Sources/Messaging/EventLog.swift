@@ -13,6 +13,8 @@ package struct EventLog: Equatable, Sendable {
         let types: EventTypes
         /// The name of a user event.
         var name: String?
+        /// The number in the inbox of a message whose event has the payload.
+        var message: UInt64?
         var content: Content
         let size: Int
     }
@@ -63,10 +65,23 @@ package struct EventLog: Equatable, Sendable {
     private var oldest: UInt64 { first + dropped }
 
     /// Appends an event; every reader gets the bytes of `frame`.
-    package mutating func append(_ type: EventType, named name: String? = nil, frame: [UInt8]) {
+    package mutating func append(
+        _ type: EventType,
+        named name: String? = nil,
+        frame: [UInt8],
+        message: UInt64? = nil
+    ) {
         // A gap in the log stands for user events that never came, so their readers get it.
         let types = type == .gap ? [EventTypes(.gap), EventTypes(.userEvent)] : EventTypes(type)
-        entries.append(Entry(types: types, name: name, content: .frame(frame), size: frame.count))
+        entries.append(
+            Entry(
+                types: types,
+                name: name,
+                message: message,
+                content: .frame(frame),
+                size: frame.count
+            )
+        )
     }
 
     /// Appends the event of a small message; the first reader renders it.
@@ -75,7 +90,9 @@ package struct EventLog: Equatable, Sendable {
         let names: Int =
             (entry.message.sender?.utf8.count ?? 0) + (entry.message.topic?.utf8.count ?? 0)
         let size: Int = 192 + names + 3 * entry.message.payload.count
-        entries.append(Entry(types: types, content: .message(entry), size: size))
+        entries.append(
+            Entry(types: types, message: entry.sequence, content: .message(entry), size: size)
+        )
     }
 
     /// Returns the place of a new reader.
@@ -102,6 +119,7 @@ package struct EventLog: Equatable, Sendable {
     /// Appends the next events of these types to `content`, until that has grown by `room` bytes.
     ///
     /// Of the events that have a name, only those in `names` are appended, unless it is empty.
+    /// `appended` receives the number of each message that is appended with its payload.
     /// `render` returns the frame of a message, given the number of its event.
     package mutating func read(
         from place: inout UInt64,
@@ -109,6 +127,7 @@ package struct EventLog: Equatable, Sendable {
         names: Set<String> = [],
         into content: inout [UInt8],
         room: Int,
+        appended: (UInt64) -> Void = { _ in },
         render: (InboxPage.Entry, _ id: UInt64) -> [UInt8]
     ) -> Reading {
         guard place >= oldest - 1 else {
@@ -122,6 +141,7 @@ package struct EventLog: Equatable, Sendable {
             let entry = entries.elements[offset]
             guard !entry.types.isDisjoint(with: types) else { continue }
             if !names.isEmpty, let name = entry.name, !names.contains(name) { continue }
+            if let message = entry.message { appended(message) }
             switch entry.content {
             case .frame(let frame): content.append(contentsOf: frame)
             case .message(let message):

@@ -117,7 +117,8 @@ import Testing
             .keyInFlight, .keyInterrupted, .keyReused, .noJournal, .backupUnderWay,
             .noSuchConsumer("a"),
             .noSuchDeadLetter(1), .tooManyConsumers(1), .tooManyWaiting,
-            .outboxFull(messages: 1, bytes: 1), .notReadable("a"), .answerTooLarge("a", limit: 1),
+            .outboxFull(for: "a", holding: .zero, .sending), .otherTopics([], of: "a"),
+            .nodeStopping, .notReadable("a"), .answerTooLarge("a", limit: 1),
             .tooManyCopies, .tooManyReads, .doctorIsBusy, .tooManyQueries(limit: 1),
             .serf(.tooLong(bytes: 3, limit: 1), payloadBytes: 1),
         ] + ofServer + ofCalls + ofServices

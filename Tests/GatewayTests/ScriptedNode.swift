@@ -135,6 +135,10 @@ final class ScriptedNode: ClusterNode {
         try await orNever(script.withLock { $0.leaveAnswer }).get()
     }
 
+    func countDurable(sent: Int, bytes: Int) {}
+
+    func countDurable(received: Int) {}
+
     func abandon(_ name: String) {}
 
     func keyring() async -> [[UInt8]]? { script.withLock { $0.keys } }

@@ -20,9 +20,14 @@ struct Asking {
     private mutating func message() -> JournalMessage {
         let text = String(repeating: word(["a", "b", "c"]), count: below(120))
         var message = JournalMessage(text, from: below(4) == 0 ? nil : word(["alpha", "b\0eta"]))
-        message.isPing = below(3) == 0
+        message.isPing = below(4) == 0
+        message.topic = message.isPing ? nil : topics().first
+        // Older than every timeout, whatever the time of day is wrong by.
+        message.receivedAtUnixMilliseconds = 0
         return message
     }
+
+    private mutating func topics() -> [String] { [[], [], ["x"], ["y"], ["x", "y"]][below(5)] }
 
     private mutating func stream() -> SenderStream {
         let number = UInt64(below(3))
@@ -39,6 +44,8 @@ struct Asking {
     }
 
     mutating func ask() async throws {
+        // Each operation that writes ends with this.
+        defer { model.inbox.trim() }
         switch below(8) {
         case 0, 1: try await askInbox()
         case 2, 3: try await askConsumers()
@@ -50,32 +57,34 @@ struct Asking {
 
     private mutating func askInbox() async throws {
         let message = message()
-        switch below(3) {
+        switch below(5) {
         case 0:
-            let expected = AppendResult.stored(sequence: model.append(message))
+            let expected = AppendResult.stored(
+                sequence: model.inbox.append(message, isDurable: false)
+            )
             try await expect(.receive([(message, nil)]), [expected], "append")
-        case 1:
+        case 1, 2:
             let place = StreamPosition(
                 peer: word(["alpha", "beta", "gamma", "a\0b"]),
                 stream: stream(),
-                sequence: UInt64(below(40))
+                sequence: UInt64(below(40)) + model.inbox.next
             )
             let expected = model.receive(message, at: place)
             try await expect(.receive([(message, place)]), [expected], "receive")
+        case 3:
+            let first = UInt64(max(0, Int(model.inbox.next) - below(20)))
+            let numbers = first...first + UInt64(below(4))
+            model.inbox.fetch(numbers)
+            try await journal.perform(.fetched([numbers]))
         default:
-            let first = UInt64(below(Int(model.next) + 2))
-            let limit = below(6)
-            let rest = model.inbox.filter { $0.sequence >= first }
-            let page = JournalPage(
-                entries: rest.prefix(limit).map {
-                    JournalPage.Entry(sequence: $0.sequence, message: $0.message)
-                },
-                next: rest.dropFirst(limit).first?.sequence ?? model.next,
-                oldest: model.oldest,
-                first: 1,
-                deleted: model.deleted
+            let (first, limit, topics) = (
+                UInt64(below(Int(model.inbox.next) + 2)), below(6), topics()
             )
-            try await expect(.page(from: first, limit: limit, payloadBytes: .max), page, "page")
+            try await expect(
+                .page(from: first, limit: limit, payloadBytes: .max, topics: topics),
+                model.inbox.page(from: first, limit: limit, topics: topics),
+                "page"
+            )
         }
     }
 
@@ -85,11 +94,12 @@ struct Asking {
         case 0, 1, 2:
             let (limit, seconds) = (below(5), below(20))
             let start: ConsumerStart = below(2) == 0 ? .oldest : .next
-            let pings = below(4) > 0
-            let expected = model.lease(name, start, limit, seconds, pings: pings)
+            let (pings, topics) = (below(4) > 0, topics())
+            let expected = model.inbox.lease(name, start, topics, limit, seconds, pings: pings)
             let operation = JournalOperation.lease(
                 to: name,
                 from: start,
+                topics: topics,
                 limit: limit,
                 payloadBytes: .max,
                 for: .seconds(seconds),
@@ -97,18 +107,20 @@ struct Asking {
             )
             try await expect(operation, expected, "lease")
         case 3, 4:
-            var sequences = [UInt64(below(Int(model.next) + 2))]
-            if let held = model.consumers[name]?.held.keys.sorted().first { sequences.append(held) }
-            let expected = model.acknowledge(sequences, name)
+            var sequences = [UInt64(below(Int(model.inbox.next) + 2))]
+            if let held = model.inbox.consumers[name]?.held.keys.sorted().first {
+                sequences.append(held)
+            }
+            let expected = model.inbox.acknowledge(sequences, name)
             try await expect(.acknowledge(sequences, by: name), expected, "acknowledge")
         default:
             guard below(4) == 0 else {
-                let number = model.dead.first?.number ?? 0
-                let expected = !model.dead.isEmpty
-                if expected { model.dead.removeFirst() }
+                let number = model.inbox.dead.first?.number ?? 0
+                let expected = !model.inbox.dead.isEmpty
+                if expected { model.inbox.dead.removeFirst() }
                 return try await expect(.deleteDeadLetter(number), expected, "discard")
             }
-            let expected = model.consumers.removeValue(forKey: name) != nil
+            let expected = model.inbox.deleteConsumer(name)
             try await expect(.deleteConsumer(name), expected, "forget")
         }
     }
@@ -187,11 +199,11 @@ struct Asking {
     /// Everything that can be asked, and what is counted.
     func compareAll() async throws {
         let inbox = try await journal.everything()
-        try #require(inbox.map(\.sequence) == model.inbox.map(\.sequence), "inbox: \(place)")
-        try #require(inbox.map(\.message) == model.inbox.map(\.message), "inbox: \(place)")
+        try #require(inbox.map(\.sequence) == model.inbox.rows.map(\.sequence), "inbox: \(place)")
+        try #require(inbox.map(\.message) == model.inbox.rows.map(\.message), "inbox: \(place)")
         let letters = JournalOperation.deadLetters(limit: 99, payloadBytes: .max)
-        try await expect(letters, model.dead, "dead letters")
-        try await expect(.consumers(), model.standing, "consumers")
+        try await expect(letters, model.inbox.dead, "dead letters")
+        try await expect(.consumers(), model.inbox.standing, "consumers")
         let copies = try await journal.perform(.copies(of: "m"))
         try #require(copies.map(\.number) == model.outbox.map(\.number), "outbox: \(place)")
         try #require(copies.map(\.status) == model.outbox.map(\.status), "outbox: \(place)")
@@ -201,13 +213,21 @@ struct Asking {
         }
         let statistics = journal.statistics
         let waiting = model.outbox.count { $0.status == .waiting }
-        try #require(statistics.inboxMessages == model.inbox.count, "\(place)")
+        try #require(statistics.inboxMessages == model.inbox.rows.count, "\(place)")
+        try #require(statistics.backlog.durable == model.inbox.owed(durable: true), "\(place)")
+        try #require(statistics.backlog.others == model.inbox.owed(durable: false), "\(place)")
+        try #require(
+            statistics.backlog.unread == model.inbox.rows.count(where: \.isUnread),
+            "\(place)"
+        )
+        let recipients = try await journal.perform(.recipients(limit: 9))
+        try #require(recipients.map(\.held.messages).reduce(0, +) == waiting, "\(place)")
         try #require(statistics.outboxMessages == waiting, "\(place)")
         try #require(statistics.keys == model.keys.count, "\(place)")
-        try #require(statistics.deadLetters == model.dead.count, "\(place)")
+        try #require(statistics.deadLetters == model.inbox.dead.count, "\(place)")
         try #require(statistics.streams == model.streams.count, "\(place)")
         try #require(statistics.members == model.members.count, "\(place)")
-        let bytes = model.inbox.map(\.message.size).reduce(0, +)
+        let bytes = model.inbox.rows.map(\.message.size).reduce(0, +)
         try #require(statistics.inboxBytes == bytes, "\(place)")
     }
 }

@@ -47,14 +47,14 @@ struct BackupTests {
         let journal = try folder.open(firstSequence: 1_000)
         for text in ["a", "b", "c"] { try await journal.append(JournalMessage(text)) }
         let post = JournalOperation.post([1], to: ["beta"], as: "m", ttl: .seconds(60))
-        #expect(try await journal.perform(post) == .waiting(numbers: [1]))
+        #expect(try await journal.perform(post) == .waiting(numbers: 1..<2))
         let backup = try #require(try journal.backUp())
         let data = try #require(try await contents(of: backup))
         // Another one can begin when this one has ended, which takes a moment.
         #expect(try journal.backUp() == nil)
         backup.end()
         #expect(try await journal.append(JournalMessage("later")) == 1_003)
-        #expect(try await journal.perform(post) == .waiting(numbers: [2]))
+        #expect(try await journal.perform(post) == .waiting(numbers: 2..<3))
         await journal.close()
         #expect(
             try FileManager.default.contentsOfDirectory(atPath: folder.data).sorted() == [
@@ -69,7 +69,7 @@ struct BackupTests {
         let page = try await restored.perform(.page(from: 1_004, limit: 9, payloadBytes: 99))
         #expect((page.entries.count, page.next, page.deleted) == (0, 5_000, 4_999))
         #expect(try await restored.append(JournalMessage("new")) == 5_000)
-        #expect(try await restored.perform(post) == .waiting(numbers: [2]))
+        #expect(try await restored.perform(post) == .waiting(numbers: 2..<3))
         await restored.close()
         // From now on it is a journal like any other.
         let again = try folder.open(firstSequence: 9_000)

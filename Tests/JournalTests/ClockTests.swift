@@ -16,7 +16,7 @@ import Testing
     private func post(in journal: JournalStore) async throws {
         let day = Duration.seconds(24 * 3_600)
         let operation = JournalOperation.post([1], to: ["beta"], as: "m", ttl: day)
-        #expect(try await journal.perform(operation) == .waiting(numbers: [1]))
+        #expect(try await journal.perform(operation) == .waiting(numbers: 1..<2))
     }
 
     private func expired(in journal: JournalStore) async throws -> [UInt64] {

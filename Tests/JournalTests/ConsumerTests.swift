@@ -36,6 +36,7 @@ struct ConsumerTests {
         switch try await journal.perform(operation) {
         case .leased(let lease): return lease
         case .tooManyConsumers(let limit): throw Refused(limit: limit)
+        case .otherTopics: throw Refused(limit: 0)
         }
     }
 
@@ -47,17 +48,14 @@ struct ConsumerTests {
         try await folder.once { journal async throws in
             try await append(["a", "b"], to: journal)
             let first = try await lease(journal)
-            let attempts = Dictionary(
-                uniqueKeysWithValues: first.entries.map { ($0.sequence, $0.attempt) }
-            )
-            #expect(try await journal.perform(.takeBack(attempts, of: "billing")) == 2)
+            #expect(try await journal.perform(.takeBack(first, of: "billing")) == 2)
             let second = try await lease(journal)
             #expect(second.entries == first.entries)
             folder.wall += 30_000
             #expect(try await lease(journal).entries.map(\.attempt) == [2, 2])
             // The lease that counts now is another one.
-            #expect(try await journal.perform(.takeBack(attempts, of: "billing")) == 0)
-            #expect(try await journal.perform(.takeBack(attempts, of: "nobody")) == 0)
+            #expect(try await journal.perform(.takeBack(first, of: "billing")) == 0)
+            #expect(try await journal.perform(.takeBack(first, of: "nobody")) == 0)
         }
     }
 
@@ -163,8 +161,12 @@ struct ConsumerTests {
             try await append(["c", "d", "e"], to: journal)
             let next = try await lease(journal)
             #expect(next.entries.map(\.message.text) == ["d", "e"])
-            #expect(next.lost == 3)
+            #expect(next.lost == 2)
             #expect(try await lease(journal).lost == 0)
+            // Until its lease ends, the consumer may still acknowledge the first.
+            folder.wall += 30_000
+            #expect(try await lease(journal).lost == 1)
+            #expect(try await journal.perform(.consumers()).map(\.lost) == [3])
         }
     }
 
@@ -207,6 +209,7 @@ struct ConsumerTests {
             _ = try await journal.perform(.receive(arrivals))
             // Prepares the statements.
             for name in ["new", "late"] { _ = try await lease(journal, name, limit: 1) }
+            while try await journal.perform(.review()) {}
             let new = try await journal.steps { _ = try await lease(journal, "new", limit: 1) }
             let large = JournalOperation.lease(
                 to: "late",

@@ -153,6 +153,13 @@ extension [AppendResult] {
 }
 
 extension JournalOperation {
+    /// Stores one message in the outbox.
+    static func post(_ payload: [UInt8], to recipients: [String], as message: String, ttl: Duration)
+        -> Self where Answer == OutboxAnswer
+    {
+        post([OutboxPost(payload, to: recipients, as: message, ttl: ttl)])
+    }
+
     /// Instructions that SQLite has carried out.
     static func steps() -> Self where Answer == Int {
         .reading { journal throws(StorageFailure) in journal.connection.steps }

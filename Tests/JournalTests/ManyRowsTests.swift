@@ -26,9 +26,12 @@ import Testing
         let journal = try Self.journal()
         let posts = (0..<70).map { OutboxPost([$0], to: ["b"], as: "m\($0)", ttl: .seconds(600)) }
         let commits = journal.statistics.commits
-        #expect(try await journal.perform(.post(posts)) == .waiting(numbers: Array(1...70)))
+        #expect(try await journal.perform(.post(posts)) == .waiting(numbers: 1..<71))
         #expect(journal.statistics.commits == commits + 1)
-        #expect(try await journal.perform(.post(posts)) == .full(messages: 70, bytes: 70 * 66))
+        #expect(
+            try await journal.perform(.post(posts))
+                == .full(for: "b", holding: Amount(messages: 70, bytes: 70 * 66))
+        )
         #expect(try await journal.perform(.complete([3], as: .sent)) == [3])
         let done = try await journal.perform(.complete(Array(1...40), as: .delivered))
         #expect(done == [1, 2] + Array(4...40))

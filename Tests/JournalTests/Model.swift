@@ -13,76 +13,25 @@ struct Model {
         var name: String, digest: [UInt8], number: UInt64, claimed: Int64, run: Int
         var answer: StoredResponse?
     }
-    struct Held { var ends: Int64, attempt: Int }
-    struct Consumer {
-        var next: UInt64
-        /// What it was not given yet, deleted messages included; pings only if it takes them.
-        var waiting: Set<UInt64>
-        var takesPings = true
-        var held: [UInt64: Held] = [:]
-    }
     struct Seen { var member: KnownMember, seen: Int64 }
 
     let limits: JournalLimits
-    var now: Int64
+    var inbox: InboxModel
+    var now: Int64 { inbox.now }
     var run = 1
-    var inbox: [(sequence: UInt64, message: JournalMessage)] = []
-    var next: UInt64 = 1
-    /// The number of the last message that was deleted.
-    var deleted: UInt64 = 0
-    /// The numbers of all pings that ever came.
-    var pings: Set<UInt64> = []
     var streams: [Stream] = []
-    var consumers: [String: Consumer] = [:]
-    var dead: [DeadLetter] = []
-    var deadNext: UInt64 = 1
     var outbox: [Out] = []
     var outboxNext: UInt64 = 1
     var keys: [Key] = []
     var keyNext: UInt64 = 1
     var members: [Seen] = []
 
-    var oldest: UInt64 { oldest(pings: true) }
-
-    func oldest(pings: Bool) -> UInt64 {
-        inbox.first { pings || !$0.message.isPing }?.sequence ?? next
-    }
-
-    var standing: [ConsumerStatus] {
-        consumers.sorted { $0.key < $1.key }.map { name, consumer in
-            ConsumerStatus(
-                name: name,
-                next: max(consumer.next, oldest(pings: consumer.takesPings)),
-                leased: consumer.held.count,
-                behind: UInt64(inbox.count { consumer.waiting.contains($0.sequence) })
-            )
-        }
-    }
-
-    mutating func append(_ message: JournalMessage) -> UInt64 {
-        let sequence = next
-        inbox.append((sequence, message))
-        next = sequence + 1
-        if message.isPing { pings.insert(sequence) }
-        for name in consumers.keys where !message.isPing || consumers[name]?.takesPings == true {
-            consumers[name]?.waiting.insert(sequence)
-        }
-        func room() -> [JournalMessage] {
-            inbox.map(\.message).filter { $0.isPing == message.isPing }
-        }
-        while room().count > limits.inboxMessages
-            || room().reduce(0, { $0 + $1.size }) > limits.inboxBytes,
-            let oldest = inbox.firstIndex(where: { $0.message.isPing == message.isPing })
-        {
-            deleted = max(deleted, inbox.remove(at: oldest).sequence)
-        }
-        return sequence
-    }
-
     mutating func receive(_ message: JournalMessage, at place: StreamPosition) -> AppendResult {
         let index = streams.firstIndex { $0.peer == place.peer && $0.stream == place.stream }
+        let fits = place.stream.isLane || inbox.makeRoom(forDurable: message)
+        if let index, streams[index].highest >= place.sequence { return .repeated }
+        guard fits else { return .refused }
         if let index {
-            guard streams[index].highest < place.sequence else { return .repeated }
             streams[index].highest = place.sequence
             streams[index].heard = now
         } else {
@@ -110,129 +59,20 @@ struct Model {
                 )
             )
         }
-        return .stored(sequence: append(message))
-    }
-
-    mutating func lease(
-        _ name: String,
-        _ start: ConsumerStart,
-        _ limit: Int,
-        _ seconds: Int,
-        pings: Bool
-    ) -> LeaseAnswer {
-        if consumers[name] == nil {
-            guard consumers.count < limits.consumers else {
-                return .tooManyConsumers(limit: limits.consumers)
-            }
-        }
-        let all = Set(inbox.map(\.sequence))
-        var consumer =
-            consumers[name]
-            ?? (start == .oldest
-                ? Consumer(next: oldest, waiting: all) : Consumer(next: next, waiting: []))
-        if !pings {
-            consumer.waiting.subtract(self.pings)
-        } else if !consumer.takesPings {
-            consumer.waiting.formUnion(
-                all.intersection(self.pings).filter { $0 >= consumer.next }
-            )
-        }
-        consumer.takesPings = pings
-        var lease = Lease()
-        let (gone, lost) = (
-            consumer.held.keys.filter { $0 < oldest }, consumer.waiting.subtracting(all)
-        )
-        lease.lost = UInt64(gone.count + lost.count)
-        consumer.waiting.subtract(lost)
-        for sequence in gone { consumer.held[sequence] = nil }
-        leaseExpired(to: name, &consumer, &lease, limit, seconds)
-        let isFull =
-            lease.entries.count >= limit || consumer.held.count >= limits.leasesPerConsumer
-        for sequence in consumer.waiting.sorted() {
-            guard lease.entries.count < limit, consumer.held.count < limits.leasesPerConsumer,
-                let message = message(sequence)
-            else { break }
-            consumer.held[sequence] = Held(ends: now + Int64(seconds) * 1_000, attempt: 1)
-            consumer.waiting.remove(sequence)
-            lease.entries.append(Lease.Entry(sequence: sequence, attempt: 1, message: message))
-        }
-        consumer.next =
-            isFull
-            ? max(consumer.next, oldest(pings: pings)) : consumer.waiting.min() ?? next
-        lease.entries.sort { $0.sequence < $1.sequence }
-        lease.behind = UInt64(consumer.waiting.count)
-        consumers[name] = consumer
-        if lease.entries.isEmpty, let ends = consumer.held.values.map(\.ends).min() {
-            lease.again = .milliseconds(max(0, ends - now))
-        }
-        return .leased(lease)
-    }
-
-    private func message(_ sequence: UInt64) -> JournalMessage? {
-        inbox.first { $0.sequence == sequence }?.message
-    }
-
-    private mutating func leaseExpired(
-        to name: String,
-        _ consumer: inout Consumer,
-        _ lease: inout Lease,
-        _ limit: Int,
-        _ seconds: Int
-    ) {
-        let expired = consumer.held.filter { $0.value.ends <= now }
-            .sorted { ($0.value.ends, $0.key) < ($1.value.ends, $1.key) }
-        for (sequence, held) in expired where lease.entries.count < limit {
-            guard let message = message(sequence) else {
-                consumer.held[sequence] = nil
-                lease.lost += 1
-                continue
-            }
-            if held.attempt >= limits.deliveryAttempts {
-                consumer.held[sequence] = nil
-                lease.dead += 1
-                bury(sequence, name, held.attempt, message)
-                continue
-            }
-            let ends = now + Int64(seconds) * 1_000
-            consumer.held[sequence] = Held(ends: ends, attempt: held.attempt + 1)
-            lease.entries.append(
-                Lease.Entry(sequence: sequence, attempt: held.attempt + 1, message: message)
-            )
-        }
-    }
-
-    private mutating func bury(
-        _ sequence: UInt64,
-        _ consumer: String,
-        _ attempts: Int,
-        _ message: JournalMessage
-    ) {
-        var message = message
-        // A dead letter does not say in which room it was.
-        message.isPing = false
-        dead.append(
-            DeadLetter(
-                number: deadNext,
-                consumer: consumer,
-                sequence: sequence,
-                attempts: attempts,
-                message: message
-            )
-        )
-        deadNext += 1
-        while dead.count > limits.deadLetters { dead.removeFirst() }
-    }
-
-    mutating func acknowledge(_ sequences: [UInt64], _ name: String) -> [UInt64] {
-        sequences.filter { consumers[name]?.held.removeValue(forKey: $0) == nil }
+        return .stored(sequence: inbox.append(message, isDurable: !place.stream.isLane))
     }
 
     mutating func post(_ payload: [UInt8], to recipient: String, _ seconds: Int) -> OutboxAnswer {
+        func amount(_ messages: [Out]) -> Amount {
+            let bytes = messages.reduce(0) { $0 + $1.payload.count + $1.recipient.utf8.count + 64 }
+            return Amount(messages: messages.count, bytes: bytes)
+        }
         let waiting = outbox.filter { $0.status == .waiting }
-        let bytes = waiting.reduce(0) { $0 + $1.payload.count + $1.recipient.utf8.count + 64 }
-        guard waiting.count < limits.outboxMessages,
-            bytes + payload.count + recipient.utf8.count + 64 <= limits.outboxBytes
-        else { return .full(messages: waiting.count, bytes: bytes) }
+        let held = amount(waiting.filter { $0.recipient == recipient })
+        let after = held + Amount(messages: 1, bytes: payload.count + recipient.utf8.count + 64)
+        guard after.messages <= limits.outboxMessages, after.bytes <= limits.outboxBytes,
+            !(after + amount(waiting)).exceeds(limits.outbox)
+        else { return .full(for: recipient, holding: held) }
         outbox.append(
             Out(
                 number: outboxNext,
@@ -246,7 +86,7 @@ struct Model {
             )
         )
         outboxNext += 1
-        return .waiting(numbers: [outboxNext - 1])
+        return .waiting(numbers: outboxNext - 1..<outboxNext)
     }
 
     func due(_ recipient: String) -> [OutboxMessage] {
@@ -345,7 +185,7 @@ struct Model {
     }
 
     private mutating func trimMembers() {
-        members.removeAll { $0.seen <= now - (1 << 52) - 86_400_000 }
+        members.removeAll { [now] in $0.seen <= now - (1 << 52) - 86_400_000 }
         while members.count > limits.members,
             let old = members.min(by: {
                 ($0.seen, $0.member.name) < ($1.seen, $1.member.name)

@@ -21,6 +21,8 @@ struct ModelTests {
         var limits = JournalLimits()
         limits.inboxMessages = 12
         limits.inboxBytes = 1_400
+        limits.recent = Amount(messages: 4, bytes: 600)
+        limits.readerTimeout = .seconds(60)
         limits.consumers = 2
         limits.leasesPerConsumer = 5
         limits.deliveryAttempts = 3
@@ -43,7 +45,10 @@ struct ModelTests {
     ) async throws {
         let folder = try Folder()
         var chance = SplitMix64(seed: seed)
-        var model = Model(limits: Self.limits, now: folder.wall)
+        var model = Model(
+            limits: Self.limits,
+            inbox: InboxModel(limits: Self.limits, now: folder.wall)
+        )
         var journal = try folder.open(Self.limits)
         for step in 0..<Self.steps {
             Self.turnClock(of: folder, &chance)
@@ -51,8 +56,9 @@ struct ModelTests {
                 await journal.close()
                 journal = try folder.open(Self.limits)
                 model.run += 1
+                model.inbox.excuseReaders(for: folder.wall - model.now)
             }
-            model.now = folder.wall
+            model.inbox.now = folder.wall
             var asking = Asking(
                 journal: journal,
                 place: "seed \(seed), step \(step)",

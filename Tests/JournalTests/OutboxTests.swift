@@ -66,16 +66,16 @@ struct OutboxTests {
 
     @Test func `what waits is due after a restart, in order, until it is delivered`() async throws {
         try await folder.once { journal async throws in
-            #expect(try await post("a", in: journal) == .waiting(numbers: [1]))
-            #expect(try await post("b", in: journal) == .waiting(numbers: [2]))
-            #expect(try await post("c", to: "gamma", in: journal) == .waiting(numbers: [3]))
+            #expect(try await post("a", in: journal) == .waiting(numbers: 1..<2))
+            #expect(try await post("b", in: journal) == .waiting(numbers: 2..<3))
+            #expect(try await post("c", to: "gamma", in: journal) == .waiting(numbers: 3..<4))
         }
         try await folder.once { journal async throws in
             #expect(try await due(in: journal) == ["a", "b"])
             let names = try await journal.perform(.recipients(limit: 9))
-            #expect(names == ["beta", "gamma"])
-            let rest = JournalOperation.recipients(after: "beta", limit: 9)
-            #expect(try await journal.perform(rest) == ["gamma"])
+            #expect(names.map(\.name) == ["beta", "gamma"])
+            let rest = JournalOperation.recipients(from: "c", limit: 9)
+            #expect(try await journal.perform(rest).map(\.name) == ["gamma"])
             #expect(try await journal.perform(.complete([1], as: .delivered)) == [1])
             #expect(try await journal.perform(.complete([1], as: .sent)) == [])
             #expect(try await journal.perform(.complete([2], as: .waiting)) == [])
@@ -88,14 +88,14 @@ struct OutboxTests {
 
     @Test func `a message for several is posted for all of them or for none`() async throws {
         var limits = JournalLimits()
-        limits.outboxMessages = 3
+        limits.outboxMessages = 1
         try await folder.once(limits) { journal async throws in
             func post(_ names: [String], as id: String) async throws -> OutboxAnswer {
                 let operation = JournalOperation.post([1, 2], to: names, as: id, ttl: .seconds(60))
                 return try await journal.perform(operation)
             }
-            #expect(try await post(["a", "b"], as: "x") == .waiting(numbers: [1, 2]))
-            guard case .full(messages: 2, _) = try await post(["c", "d"], as: "y") else {
+            #expect(try await post(["a", "b"], as: "x") == .waiting(numbers: 1..<3))
+            guard case .full(for: "b", _) = try await post(["c", "b"], as: "y") else {
                 Issue.record("there was room")
                 return
             }
@@ -149,12 +149,12 @@ struct OutboxTests {
         try await folder.once(limits) { journal async throws in
             _ = try await post("a", in: journal)
             _ = try await post("b", in: journal)
-            guard case .full(messages: 2, bytes: _) = try await post("c", in: journal) else {
+            guard case .full(for: "beta", _) = try await post("c", in: journal) else {
                 Issue.record("a third was taken")
                 return
             }
             #expect(try await journal.perform(.complete([1], as: .delivered)) == [1])
-            #expect(try await post("c", in: journal) == .waiting(numbers: [3]))
+            #expect(try await post("c", in: journal) == .waiting(numbers: 3..<4))
             #expect(try await journal.perform(.complete([2], as: .sent)) == [2])
             // One status is remembered.
             #expect(try await status("a", in: journal) == nil)
@@ -168,6 +168,73 @@ struct OutboxTests {
                 Issue.record("too many bytes were taken")
                 return
             }
+        }
+    }
+
+    @Test func `any number of members that take nothing leave room for another`() async throws {
+        var limits = JournalLimits()
+        limits.outboxMessages = 10
+        try await folder.once(limits) { journal async throws in
+            var taken: [Int] = []
+            for dead in 0..<12 {
+                var count = 0
+                while case .waiting = try await post("x", to: "dead\(dead)", in: journal) {
+                    count += 1
+                }
+                taken.append(count)
+            }
+            #expect(taken == Array(repeating: 10, count: 9) + [5, 3, 1])
+            guard case .waiting = try await post("x", to: "alive", in: journal) else {
+                Issue.record("the outbox is full for all")
+                return
+            }
+        }
+    }
+
+    @Test func `a full share fails only the copy of a dispensable member, until it is cancelled`()
+        async throws
+    {
+        var limits = JournalLimits()
+        limits.outboxMessages = 1
+        try await folder.once(limits) { journal async throws in
+            _ = try await post("a", in: journal)
+            let posts = [OutboxPost([1], to: ["beta", "gamma"], as: "b", ttl: .seconds(60))]
+            let answer = try await journal.perform(.post(posts, dispensable: ["beta"]))
+            #expect(answer == .waiting(numbers: 2..<4, refused: ["beta"]))
+            #expect(
+                try await journal.perform(.copies(of: "b")).map(\.status) == [.refused, .waiting]
+            )
+            let (copies, freed) = try await journal.perform(
+                .cancel(for: "beta", below: 4, limit: 9)
+            )
+            #expect(copies.map(\.message) == ["m-a"] && freed == Amount(messages: 1, bytes: 69))
+            #expect(try await status("a", in: journal) == .cancelled)
+            #expect(try await journal.perform(.recipients(limit: 9)).map(\.name) == ["gamma"])
+        }
+    }
+
+    @Test func `a key is stored in the commit of its messages, and only with them`() async throws {
+        var limits = JournalLimits()
+        limits.outboxMessages = 1
+        let response = StoredResponse(status: 202, type: "a/b", body: [1])
+        try await folder.once(limits) { journal async throws in
+            for key in ["fits", "full"] {
+                let commits = journal.statistics.commits
+                let post = JournalOperation.post([1], to: ["beta"], as: key, ttl: .seconds(60))
+                _ = try await journal.perform(
+                    post.storing(key: key, digest: [7]) {
+                        if case .waiting = $0 { response } else { nil }
+                    }
+                )
+                #expect(journal.statistics.commits == commits + 1)
+            }
+        }
+        try await folder.once(limits) { journal async throws in
+            #expect(
+                try await journal.perform(.lookUp("fits", digest: [7]))?.claim
+                    == .finished(response)
+            )
+            #expect(try await journal.perform(.lookUp("full", digest: [7])) == nil)
         }
     }
 

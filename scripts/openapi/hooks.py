@@ -168,7 +168,7 @@ def before_call(context, case, kwargs):
             case.query["since"] = "1h"
     # A consumer goes on where it was.
     if case.path == "/messages":
-        for name in ("after", "key") if "consumer" in case.query else ("lease", "start"):
+        for name in ("after", "key", "peek") if "consumer" in case.query else ("lease", "start"):
             case.query.pop(name, None)
     # Each action has one way to say which key it means.
     if case.path == "/keys" and isinstance(case.body, dict) and "action" in case.body:

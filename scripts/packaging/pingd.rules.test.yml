@@ -34,6 +34,8 @@ tests:
       - { series: 'pingd_inbox_forgotten_messages_total{job="pingd",instance="a"}', values: '0x120' }
       - { series: 'pingd_journal_failures_total{job="pingd",instance="a"}', values: '0x60 1x60' }
       - { series: 'pingd_inbox_lost_messages_total{job="pingd",instance="a"}', values: '0x120' }
+      - { series: 'pingd_inbox_owed_lost_messages_total{job="pingd",instance="a",reader="consumer"}', values: '7x120' }
+      - { series: 'pingd_inbox_full{job="pingd",instance="a"}', values: '0x30 1x5 0x84' }
       - { series: 'pingd_outbox_held_messages{job="pingd",instance="a"}', values: '900x120' }
       - { series: 'pingd_outbox_held_bytes{job="pingd",instance="a"}', values: '90000x120' }
       - { series: 'pingd_http_requests_total{job="pingd",instance="a",route="/members",method="GET",code="200"}', values: '0+600x120' }
@@ -77,6 +79,8 @@ tests:
       - { series: 'pingd_queue_depth{job="pingd",instance="a",queue="messages-waiting"}', values: '1500x60' }
       - { series: 'pingd_inbox_forgotten_messages_total{job="pingd",instance="a"}', values: '0+10x60' }
       - { series: 'pingd_journal_failures_total{job="pingd",instance="a"}', values: '0+9x60' }
+      - { series: 'pingd_inbox_owed_lost_messages_total{job="pingd",instance="a",reader="consumer"}', values: '0+10x60' }
+      - { series: 'pingd_inbox_full{job="pingd",instance="a"}', values: '1x60' }
       - { series: 'pingd_outbox_held_messages{job="pingd",instance="a"}', values: '60000x60' }
       - { series: 'pingd_http_requests_total{job="pingd",instance="a",route="/members",method="GET",code="200"}', values: '0+60x60' }
       - { series: 'pingd_http_requests_total{job="pingd",instance="a",route="/send",method="POST",code="502"}', values: '0+6x60' }
@@ -109,6 +113,8 @@ tests:
           - { labels: '{alertname="PingdMessagesFail"}', value: 1 }
           - { labels: '{alertname="PingdMessagesWait"}', value: 1 }
           - { labels: '{alertname="PingdInboxLosesMessages"}', value: 1 }
+          - { labels: '{alertname="PingdReaderLosesMessages"}', value: 1 }
+          - { labels: '{alertname="PingdInboxFull"}', value: 1 }
           - { labels: '{alertname="PingdJournalFails"}', value: 1 }
           - { labels: '{alertname="PingdOutboxGrows"}', value: 1 }
           - { labels: '{alertname="PingdHTTPErrors"}', value: 1 }

@@ -234,6 +234,25 @@ groups:
             still runs, or raise inbox-messages and inbox-bytes. If no program reads the inbox,
             silence this alert.
 
+      - alert: PingdReaderLosesMessages
+        expr: sum without (reader) (increase(pingd_inbox_owed_lost_messages_total[10m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} deleted {{ $value | humanize }} messages that waited for a reader"
+          description: >-
+            Its inbox is full. pingctl status names the reader, and pingctl consumers shows how far
+            each consumer is behind.
+
+      - alert: PingdInboxFull
+        expr: pingd_inbox_full == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The inbox of {{ $labels.instance }} is full
+          description: >-
+            Durable messages wait at their senders. Start the node's readers: after reader-timeout
+            (24 h) without a request, their oldest messages are deleted.
+
       - alert: PingdJournalFails
         expr: increase(pingd_journal_failures_total[5m]) > 0 or increase(pingd_inbox_lost_messages_total[5m]) > 0
         for: 5m
@@ -251,10 +270,10 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The outbox of {{ $labels.instance }} is half full
+          summary: Many durable messages wait at {{ $labels.instance }}
           description: >-
-            Recipients of durable messages are away, see pingctl members. At 100,000 messages or 256
-            MiB, further ones are refused. Messages older than their ttl are removed.
+            pingctl outbox shows for which members, and why. At 100,000 messages or 256 MiB for one
+            member, further ones are refused. Messages older than their ttl are removed.
 
       # HTTP
 

@@ -15,7 +15,7 @@ const loadConsumers = async () => {
   $("consumers-lists").hidden = problem !== "";
   putSentences($("consumers"), consumers.length === 0 ? ["No program reads under a name."]
     : consumers.map(each => `${shown(each.name, LIMITS.name)}: ${number(each.behind)} unread, ${
-      number(each.leased)} not yet acknowledged`));
+      number(each.leased)} not yet acknowledged${each.lost ? `, ${number(each.lost)} lost` : ""}`));
   const lines = letters.map(letter => `Number ${letter.number}, ${
     plural(letter.attempts, "attempt")} by ${shown(letter.consumer, 60)}: ${payload(letter)}`);
   putSentences($("letters"), lines.length === 0 ? ["No dead letters."]

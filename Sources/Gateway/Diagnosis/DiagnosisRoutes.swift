@@ -12,6 +12,7 @@ struct DiagnosisRoutes: Sendable {
     init(
         _ access: NodeAccess,
         _ parts: GatewayParts,
+        _ outbox: Outbox?,
         counts: NamedCounts,
         _ settings: GatewaySettings
     ) {
@@ -21,6 +22,7 @@ struct DiagnosisRoutes: Sendable {
             history: parts.history,
             feed: parts.feed,
             journal: parts.hooks.journal,
+            outbox: outbox,
             counts: counts,
             recent: RecentCounts()
         )

@@ -28,6 +28,14 @@ enum FindingCode: String, CaseIterable, Sendable {
     case nameDelaysAlerts = "name-delays-alerts"
     case journalFailing = "journal-failing"
     case consumerBehind = "consumer-behind"
+    /// Messages were deleted while they waited for a reader.
+    case messagesLost = "messages-lost"
+    /// Durable messages wait, and no reader fetches them.
+    case messagesUnread = "messages-unread"
+    case inboxFull = "inbox-full"
+    /// Durable messages wait for a member that is alive.
+    case outboxBlocked = "outbox-blocked"
+    case messagesExpired = "messages-expired"
     case outboxFilling = "outbox-filling"
     case deadLetters = "dead-letters"
     case messagesWaiting = "messages-waiting"

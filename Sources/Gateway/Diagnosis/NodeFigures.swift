@@ -3,6 +3,7 @@
 import Counting
 import DequeModule
 import Determinism
+import GatewayAPI
 import Journal
 import Memberlist
 import Reactor
@@ -17,9 +18,15 @@ struct NodeFigures: Sendable {
         /// Why messages cannot be stored.
         var trouble: String?
         var deadLetters = 0
-        /// Messages of the inbox that each consumer has not had yet.
-        var behind: [(consumer: String, messages: UInt64)] = []
+        var consumers: [ConsumerStatus] = []
+        /// The messages of the inbox that wait for a reader.
+        var backlog: Amount = .zero
+        var unread: UnreadMessages = UnreadMessages()
+        /// The members for which durable messages wait.
+        var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
         var limits = JournalLimits()
+        /// Whether the journal has told of its consumers, unread messages and outbox.
+        var isComplete: Bool = true
     }
 
     var name: String

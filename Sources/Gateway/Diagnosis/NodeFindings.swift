@@ -3,7 +3,6 @@
 import Counting
 import GatewayAPI
 import HTTPServer
-import Journal
 import LinkDiagnosis
 import Memberlist
 import TextForms
@@ -22,7 +21,7 @@ enum NodeFindings {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node),
-            node.stored.map { storage($0, node) } ?? [],
+            node.stored.map { StorageFindings($0, node).all } ?? [],
         ].flatMap { $0 }
     }
 
@@ -281,69 +280,7 @@ enum NodeFindings {
     }
 
     /// `in the last 10 min`.
-    private static func recently(_ node: NodeFigures) -> String {
+    static func recently(_ node: NodeFigures) -> String {
         "in the last \(max(1, Int((node.growth.period / .seconds(60)).rounded()))) min"
-    }
-}
-
-/// The inbox, the outbox and the journal.
-extension NodeFindings {
-    private static func storage(
-        _ stored: NodeFigures.Stored,
-        _ node: NodeFigures
-    ) -> [FindingBody] {
-        var findings: [FindingBody] = []
-        if let trouble = stored.trouble {
-            let lost = node.growth.counts[.inboxMessagesLost]
-            findings.append(
-                FindingBody(
-                    .journalFailing,
-                    .error,
-                    of: node.name,
-                    "\(node.name) cannot store messages: \(trouble).",
-                    advice: "Free or repair the disk of its data directory.",
-                    evidence: lost > 0 ? ["\(lost) messages were lost \(recently(node))."] : []
-                )
-            )
-        }
-        if stored.deadLetters > 0 {
-            findings.append(
-                FindingBody(
-                    .deadLetters,
-                    .warning,
-                    of: node.name,
-                    "\(node.name) has \(stored.deadLetters) dead letters: messages that a consumer "
-                        + "never acknowledged.",
-                    advice: "See pingctl consumers dead; afterwards delete them with pingctl "
-                        + "consumers discard."
-                )
-            )
-        }
-        let limits = stored.limits
-        let (held, bytes) = (node.queues[.outboxMessages], node.queues[.outboxBytes])
-        if held > limits.outboxMessages / 2 || bytes > limits.outboxBytes / 2 {
-            findings.append(
-                FindingBody(
-                    .outboxFilling,
-                    .warning,
-                    of: node.name,
-                    "The outbox of \(node.name) is more than half full: \(held) messages wait.",
-                    advice: "Bring back the recipients that pingctl members does not show as alive."
-                )
-            )
-        }
-        for (consumer, messages) in stored.behind where messages > limits.inboxMessages / 5 * 4 {
-            findings.append(
-                FindingBody(
-                    .consumerBehind,
-                    .warning,
-                    of: node.name,
-                    "The consumer \(consumer) of \(node.name) is \(messages) messages behind, and "
-                        + "will soon lose the oldest.",
-                    advice: "Start more programs that read as this consumer, or delete it."
-                )
-            )
-        }
-        return findings
     }
 }

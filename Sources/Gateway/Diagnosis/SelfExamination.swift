@@ -35,6 +35,7 @@ struct SelfExamination: Sendable {
     let history: MemberHistory
     let feed: Feed
     let journal: JournalStore?
+    let outbox: Outbox?
     let counts: NamedCounts
     let recent: RecentCounts
 
@@ -72,7 +73,9 @@ struct SelfExamination: Sendable {
             troubles: troubles,
             own: NodeFindings.of(figures),
             isReady: access.isReady && figures.stored?.trouble == nil,
-            unchecked: Self.unchecked(report.name, readiness),
+            unchecked: Self.unchecked(report.name, readiness)
+                + (figures.stored?.isComplete == false
+                    ? ["The journal of \(report.name) has not told what waits in it."] : []),
             services: access.roster.servicesSoFar.findings
         )
     }
@@ -102,10 +105,19 @@ struct SelfExamination: Sendable {
             return stored
         }
         stored.trouble = trouble.map { "\($0)" }
-        let consumers = await Self.answer { journal.perform(.consumers(), $0) }
-        if case .success(let consumers)? = consumers {
-            stored.behind = consumers.map { ($0.name, $0.behind) }
+        stored.backlog = journal.statistics.backlog.total
+        async let consumers = Self.answer { journal.perform(.consumers(), $0) }
+        async let unread = Self.answer { journal.perform(.unread(limit: 5), $0) }
+        async let recipients = Self.answer { journal.perform(.recipients(limit: 1_000), $0) }
+        guard
+            case (.success(let consumers)?, .success(let unread)?, .success(let recipients)?) =
+                await (consumers, unread, recipients)
+        else {
+            stored.isComplete = false
+            return stored
         }
+        (stored.consumers, stored.unread) = (consumers, unread)
+        stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
         return stored
     }
 

@@ -86,7 +86,8 @@ extension Problem {
     }
 
     /// No copy of a batch could be sent.
-    static func batchFailed(_ results: [RecipientResultBody], hasArrivedNowhere: Bool) -> Problem {
+    static func batchFailed(_ body: BatchResultBody, hasArrivedNowhere: Bool) -> Problem {
+        let results = body.results
         let first = results.first.map { "; to \($0.to): \($0.error ?? "it failed")" } ?? ""
         let outcome: String = hasArrivedNowhere ? "could be sent" : "is known to have arrived"
         return Problem(
@@ -94,7 +95,7 @@ extension Problem {
             "delivery-failed",
             "No message of the batch \(outcome)\(first).",
             retry: hasArrivedNowhere ? .possible : .useless
-        ).with(\.results, results)
+        ).with(\.id, body.id).with(\.results, results).with(\.messages, body.messages)
     }
 
     static let tooManyCopies: Problem = batchTooLarge(
@@ -116,7 +117,8 @@ extension Problem {
     /// This node sent no message with that id, or has forgotten it.
     static func noSuchMessage(_ id: String) -> Problem {
         let detail =
-            "No message with the id \"\(id)\" is known; the node remembers only the newest."
+            "No message with the id \"\(id)\" is known. The node remembers the durable messages that "
+            + "wait, and the newest 10,000 results."
         return Problem(.notFound, "unknown-message", detail)
     }
 

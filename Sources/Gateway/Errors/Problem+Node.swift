@@ -11,6 +11,13 @@ import TextForms
 extension Problem {
     static let nodeStopped = Problem(.serviceUnavailable, "node-stopped", "The node has stopped.")
 
+    /// The node has stopped while the request was in progress.
+    static let nodeStopping: Problem = Problem(
+        .serviceUnavailable,
+        "node-stopped",
+        "The node has stopped before it could respond; the request may have been carried out."
+    )
+
     /// The node's thread did not answer in time, and may have begun.
     static let nodeUnresponsive = Problem(
         .serviceUnavailable,
@@ -191,10 +198,22 @@ extension Problem {
         retry: .afterOneSecond
     )
 
-    static func outboxFull(messages: Int, bytes: Int) -> Problem {
+    static func outboxFull(for member: String, holding held: Amount, _ reason: OutboxReason)
+        -> Problem
+    {
         let detail =
-            "The outbox is full: \(messages) messages (\(bytes) bytes) wait for their recipients."
+            "The outbox has no room for more messages to \"\(member)\": \(held.messages) "
+            + "(\(held.bytes) bytes) wait, because \(reason.sentence). Nothing was stored; see GET "
+            + "/outbox."
         return Problem(.insufficientStorage, "outbox-full", detail, retry: .possible)
+            .with(\.members, [member])
+    }
+
+    static func otherTopics(_ topics: [String], of consumer: String) -> Problem {
+        let own = topics.isEmpty ? "all messages" : "the topics \(list(topics))"
+        let detail =
+            "The consumer \"\(consumer)\" was created for \(own); use another name, or delete it."
+        return Problem(.conflict, "consumer-topics-differ", detail).with(\.field, "topic")
     }
 
     static func noSuchConsumer(_ name: String) -> Problem {

@@ -28,7 +28,7 @@ struct EventsRoute: Sendable {
             ],
             body: EventFrame.opening(at: place, gap)
         )
-        let (feed, types, names) = (feed, query.types, query.names)
+        let feed = feed
         return .stream(
             head,
             ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in
@@ -36,7 +36,15 @@ struct EventsRoute: Sendable {
                     content += EventFrame.heartbeat(at: place)
                     return .wait
                 }
-                switch feed.read(from: &place, types, names: names, into: &content, room: bytes) {
+                let reading = feed.read(
+                    from: &place,
+                    query.types,
+                    names: query.names,
+                    into: &content,
+                    room: bytes,
+                    isPeeking: query.isPeeking
+                )
+                switch reading {
                 case .caughtUp: return .wait
                 case .more: return .more
                 case .lost(let gap):
@@ -55,11 +63,14 @@ struct EventsQuery: Equatable, Sendable {
     var types = EventTypes.all
     /// The user events that the client wants; empty for all.
     var names: Set<String> = []
+    /// Whether the client only looks, so that durable messages go on waiting for their reader.
+    var isPeeking: Bool = false
 
     /// A browser that reconnects repeats the first address and adds `Last-Event-ID`, which
     /// therefore has precedence over `after`.
     init(_ query: Query, _ fields: HeaderFields) throws(Problem) {
-        try query.allow("after", "types", "name")
+        try query.allow("after", "types", "name", "peek")
+        isPeeking = try MessagesQuery.flag("peek", in: query) ?? false
         after = try query.sequenceNumber("after")
         // The field is empty from a client that has seen no number yet.
         for text in fields.values(of: "Last-Event-ID") where !text.isEmpty {

@@ -23,7 +23,6 @@ package final class Feed: Sendable {
         var inbox: Inbox
         var log: EventLog
         var repeats = DuplicateFilter()
-        var outboxes = OutboxDuplicateFilter()
         var repeated: UInt64 = 0
         /// Where the gateway of this node listens; `nil` until it does.
         var address: String?
@@ -48,7 +47,8 @@ package final class Feed: Sendable {
             }
             body.seq = sequence
             let type = EventType(entry.message)
-            log.append(type, frame: EventFrame.event(type, id: log.next, body))
+            let frame = EventFrame.event(type, id: log.next, body)
+            log.append(type, frame: frame, message: body.base64 == nil ? nil : sequence)
         }
     }
 
@@ -58,8 +58,9 @@ package final class Feed: Sendable {
     let inboxTopic = Topic()
     let userEvents: EventReceiver
     private let state: Mutex<State>
-    private let journal: JournalStore?
-    private let inboxStore: InboxStore?
+    let journal: JournalStore?
+    let inboxStore: InboxStore?
+    private let fetches: FetchedMessages?
 
     package convenience init(limits: FeedLimits = FeedLimits()) {
         // Microseconds make the numbers higher after a restart. They stay below 2^53, the highest
@@ -71,7 +72,7 @@ package final class Feed: Sendable {
         self.limits = limits
         userEvents = EventReceiver()
         journal = nil
-        inboxStore = nil
+        (inboxStore, fetches) = (nil, nil)
         let inbox = Inbox(limits: limits.inbox, first: first)
         state = Mutex(State(limits, inbox: inbox, log: first))
     }
@@ -96,7 +97,7 @@ package final class Feed: Sendable {
     ) {
         self.limits = limits
         userEvents = EventReceiver(marks, in: journal)
-        self.journal = journal
+        (self.journal, fetches) = (journal, FetchedMessages(journal))
         let log = UInt64(max(1, WallClock.microseconds))
         let stored = journal.statistics
         let inbox = Inbox(
@@ -167,15 +168,15 @@ package final class Feed: Sendable {
     /// Adds messages that the node has sent to itself; see `NodeDelegate.receive(own:_:)`.
     func take(
         own received: [ReceivedMessage],
-        _ completion: @escaping InboxStore.Completion
+        _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
     ) -> OwnMessageStorage {
         let now: Int64 = WallClock.microseconds / 1_000
         let messages: [InboxMessage] = received.map { InboxMessage($0, atUnixMilliseconds: now) }
         guard let inboxStore else {
-            show(messages.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0) })
+            take(messages)
             return .stored
         }
-        if inboxStore.store(own: messages, completion) { return .pending }
+        if inboxStore.store(messages, { completion($0 != nil) }) { return .pending }
         return .refused(trouble?.canGoOn == false ? .unconfirmed : .overloaded)
     }
 
@@ -189,54 +190,9 @@ package final class Feed: Sendable {
         eventTopic.wake()
     }
 
-    /// Adds the messages of a member's outbox, on the node's thread.
-    ///
-    /// - `completion`: whether all of them are stored.
-    /// - Returns: false when the inbox has no room for them now.
-    func take(
-        _ batch: OutboxBatch,
-        of sender: String,
-        _ completion: @escaping @Sendable (_ isKept: Bool) -> Void
-    ) -> Bool {
-        let now = WallClock.microseconds / 1_000
-        let arrivals = batch.entries.map { entry in
-            let message = InboxMessage(
-                receivedAtUnixMilliseconds: now,
-                sender: sender,
-                carrier: .lane,
-                payload: entry.payload
-            )
-            let stream = SenderStream.outbox(batch.identity)
-            return (message, StreamPosition(peer: sender, stream: stream, sequence: entry.number))
-        }
-        if let inboxStore {
-            let last = arrivals.suffix(1).map(\.1)
-            return inboxStore.store(arrivals) { [weak self] isStored in
-                if isStored { self?.note(last) }
-                completion(isStored)
-            }
-        }
-        let new = state.withLock { state in arrivals.filter { !state.outboxes.isRepeat($0.1) } }
-        show(new.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0.0) })
-        completion(true)
-        return true
-    }
-
-    /// Notes positions in outboxes; the one that was heard last comes last.
-    private func note(_ positions: [StreamPosition]) {
-        state.withLock { state in
-            for position in positions { _ = state.outboxes.isRepeat(position) }
-        }
-    }
-
-    /// The outboxes from which messages of a member have come.
-    func outboxes(of member: String) async -> [OutboxDuplicateFilter.Outbox] {
-        if let known = state.withLock({ $0.outboxes[member] }) { return known }
-        guard let journal,
-            let stored = try? await journal.perform(.outboxPositions(of: member))
-        else { return [] }
-        note(stored.reversed())
-        return state.withLock { $0.outboxes[member] } ?? []
+    /// Adds messages to an inbox that has no journal.
+    func take(_ messages: [InboxMessage]) {
+        show(messages.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0) })
     }
 
     private func isRepeat(_ message: ReceivedMessage) -> Bool {
@@ -299,15 +255,16 @@ package final class Feed: Sendable {
 
     /// The part of the inbox that only the journal holds; `nil` if all messages after that number
     /// are in memory.
-    func history(after: UInt64?, pings: Bool) -> InboxHistory? {
+    func history(for query: MessagesQuery, after: UInt64?) -> InboxHistory? {
         guard let journal else { return nil }
         let (missing, stored) = (state.withLock { $0.inbox.missing }, journal.statistics)
         func isOnlyStored(_ last: UInt64, _ room: InboxRoom) -> Bool {
-            after ?? 0 < last && room.holds(last)
+            // Only the journal knows whether a deleted message had one of the topics.
+            after ?? 0 < last && (room.holds(last) || !query.topics.isEmpty)
         }
         guard
             isOnlyStored(missing.messages, stored.messages)
-                || pings && isOnlyStored(missing.pings, stored.pings)
+                || query.pings && isOnlyStored(missing.pings, stored.pings)
         else { return nil }
         return InboxHistory(journal: journal)
     }
@@ -339,31 +296,45 @@ package final class Feed: Sendable {
                 limit: query.limit,
                 payloadBytes: payloadBytes,
                 key: query.key,
-                pings: query.pings
+                pings: query.pings,
+                topics: query.topics
             )
         }
     }
+
+    /// Notes that a reader has had these messages, so that the journal may delete them.
+    func noteFetch(of numbers: [UInt64]) { fetches?.add(numbers) }
 
     /// See `EventLog.start`.
     func start(after: UInt64?) -> (place: UInt64, gap: EventGap?) {
         state.withLock { $0.log.start(after: after) }
     }
 
-    /// See `EventLog.read`.
+    /// See `EventLog.read`; the messages among the events count as fetched, unless `isPeeking`.
     func read(
         from place: inout UInt64,
         _ types: EventTypes,
         names: Set<String> = [],
         into content: inout [UInt8],
-        room: Int
+        room: Int,
+        isPeeking: Bool = true
     ) -> EventLog.Reading {
-        state.withLock { state in
-            state.log.read(from: &place, types, names: names, into: &content, room: room) {
-                entry,
-                id in
-                let body = MessageBody(entry.message, sequence: entry.sequence)
-                return EventFrame.event(EventType(entry.message), id: id, body)
-            }
+        var messages: [UInt64] = []
+        defer { noteFetch(of: messages) }
+        let isNoted = !isPeeking && fetches != nil
+        return state.withLock { state in
+            state.log.read(
+                from: &place,
+                types,
+                names: names,
+                into: &content,
+                room: room,
+                appended: { if isNoted { messages.append($0) } },
+                render: { entry, id in
+                    let body = MessageBody(entry.message, sequence: entry.sequence)
+                    return EventFrame.event(EventType(entry.message), id: id, body)
+                }
+            )
         }
     }
 

@@ -3,26 +3,69 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import JSONText
+import Journal
 import Memberlist
 import Serf
+import TextForms
 import Wire
 
 /// `POST /members/{name}/forget`: removes a member that died or left from the list of every pingd.
 ///
-/// Each node removes the member from its own list, and ends its search for the member. In a Serf
-/// cluster all members do (`serf force-leave -prune`); elsewhere, other programs with memberlist
+/// Each node removes the member from its own list, ends its search for the member, and cancels the
+/// durable messages that wait for it. In a Serf cluster all members do (`serf force-leave -prune`); elsewhere, other programs with memberlist
 /// forget the dead by themselves.
 struct ForgetRoute: Sendable {
     let access: NodeAccess
     let history: MemberHistory
+    /// `nil` without a journal.
+    let outbox: Outbox?
 
     func add(to router: inout Router) {
         router.on(.post, "/members/{name}/forget", for: .operate, handle: forget)
     }
 
     /// Answers the call of another member with a `MemberHistory.Removal`.
-    func answer(_ name: [UInt8], _: CallRequest) -> [UInt8] {
-        Array(remove(String(decoding: name, as: UTF8.self)).rawValue.utf8)
+    func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+        let name = String(decoding: body, as: UTF8.self)
+        var removal = remove(name)
+        if removal != .alive, await cancelMessages(for: name) != nil { removal = .removed }
+        return Array(removal.rawValue.utf8)
+    }
+
+    /// Cancels the durable messages for the member; `nil` if there were none.
+    ///
+    /// If the journal fails, they stay, and `GET /outbox` shows them.
+    private func cancelMessages(for name: String) async -> CancelledBody? {
+        // A node that is looking for its cluster does not know whether the member lives.
+        guard access.roster.isComplete, let freed = try? await outbox?.cancel(for: name),
+            freed != .zero
+        else { return nil }
+        return CancelledBody(freed, at: access.roster.localName)
+    }
+
+    /// Asks the other members what waits for the member in their outboxes.
+    ///
+    /// The reply to `pingd.forget` is one word, which earlier releases compare whole.
+    private func messages(
+        for name: String,
+        at members: [String],
+        within timeout: Duration
+    ) async -> [CancelledBody] {
+        let escaped = name.utf8.map { "%" + UInt64($0).hexadecimal(digits: 2) }.joined()
+        let target = Array("/outbox?to=\(escaped)".utf8)
+        let replies = await access.callEach(.read, of: members, body: target, within: timeout)
+        return replies.compactMap { node, reply in
+            guard let bytes = try? reply.get(), let response = RemoteAnswer(bytes)?.response,
+                let messages = response.body.member("messages", { $0.plainUnsigned() }),
+                let size = response.body.member("bytes", { $0.plainUnsigned() }), messages > 0
+            else { return nil }
+            return CancelledBody(
+                node: node,
+                messages: Int(clamping: messages),
+                bytes: Int(clamping: size)
+            )
+        }
     }
 
     /// Removes the member here.
@@ -39,11 +82,23 @@ struct ForgetRoute: Sendable {
         let snapshot = try access.roster.complete()
         let removal = remove(name)
         guard removal != .alive else { throw .memberAlive(name) }
-        return .task(.node(after: timeout)) {
+        let end = ContinuousClock.now + timeout
+        return .task(.journal(after: timeout)) {
+            async let own = cancelMessages(for: name)
             let isPruned = await prune(name)
-            var answers = await askOthers(in: snapshot, to: name, within: timeout)
-            answers[snapshot.localName] = .done(isPruned ? .removed : removal)
-            return response(name, answers)
+            let others = await messages(
+                for: name,
+                at: snapshot.otherLiveMembers,
+                within: timeout / 3
+            )
+            var answers = await askOthers(in: snapshot, to: name, within: end - .now)
+            let cancelled = await own.map { [$0] } ?? []
+            answers[snapshot.localName] = .done(isPruned || !cancelled.isEmpty ? .removed : removal)
+            return response(
+                name,
+                answers,
+                cancelled + others.filter { answers[$0.node] == .done(.removed) }
+            )
         }
     }
 
@@ -60,15 +115,19 @@ struct ForgetRoute: Sendable {
     }
 
     /// Lists the nodes that have removed the member; if none has, says why.
-    private func response(_ name: String, _ answers: [String: PeerDecision]) -> Response {
+    private func response(
+        _ name: String,
+        _ answers: [String: PeerDecision],
+        _ cancelled: [CancelledBody]
+    ) -> Response {
         func members(_ answer: PeerDecision) -> [String] {
             answers.filter { $0.value == answer }.keys.sorted()
         }
         let forgotten = members(.done(.removed))
         guard forgotten.isEmpty else {
-            return Response(
-                json: ForgetBody(name: name, forgotten: forgotten, silent: members(.silent))
-            )
+            var body = ForgetBody(name: name, forgotten: forgotten, silent: members(.silent))
+            body.cancelled = cancelled.sorted { $0.node < $1.node }
+            return Response(json: body)
         }
         guard members(.done(.alive)).isEmpty else { return Problem.memberAlive(name).response }
         return Problem.noSuchMember(name, in: access.roster.soFar.snapshot).response

@@ -26,6 +26,8 @@ final class ConsumerQueue: Sendable {
         var wait: Duration = .zero
         /// Whether the consumer gets pings and pongs.
         var pings = true
+        /// The topics of a new consumer; empty for all messages, or for those it has chosen before.
+        var topics: [String] = []
     }
 
     private typealias LeaseResult = Result<LeaseAnswer, JournalError>
@@ -108,11 +110,9 @@ final class ConsumerQueue: Sendable {
     /// did not get them.
     func takingBack(_ lease: Lease, of consumer: String) -> (@Sendable () -> Void)? {
         guard !lease.entries.isEmpty else { return nil }
-        let attempts = Dictionary(
-            uniqueKeysWithValues: lease.entries.map { ($0.sequence, $0.attempt) }
-        )
+        let takingBack = JournalOperation.takeBack(lease, of: consumer)
         return { [self] in
-            journal.perform(.takeBack(attempts, of: consumer)) { [self] _ in wake() }
+            journal.perform(takingBack) { [self] _ in wake() }
         }
     }
 
@@ -212,6 +212,7 @@ final class ConsumerQueue: Sendable {
         let operation = JournalOperation.lease(
             to: wanted.consumer,
             from: wanted.start,
+            topics: wanted.topics,
             limit: wanted.limit,
             payloadBytes: wanted.payloadBytes,
             for: wanted.lease,

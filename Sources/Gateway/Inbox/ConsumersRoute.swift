@@ -42,9 +42,12 @@ struct ConsumersRoute: Sendable {
 
     private func delete(_ request: Request) async throws(Problem) -> Response {
         let name = request.parameters["name"] ?? ""
-        guard try await required().journal.answer(to: .deleteConsumer(name)) else {
+        let journal = try required().journal
+        guard try await journal.answer(to: .deleteConsumer(name)) else {
             throw .noSuchConsumer(name)
         }
+        // Frees what the consumer has held; after a failure, later writes go on with that.
+        Task { while try await journal.perform(.review()) {} }
         return Response(.noContent)
     }
 
@@ -90,6 +93,8 @@ extension ConsumersBody.Consumer {
             leased: status.leased,
             behind: status.behind
         )
+        (lost, topics) = (status.lost, status.topics)
+        idleSeconds = status.idle.map { Int($0.components.seconds) }
     }
 }
 
@@ -140,7 +145,7 @@ struct AckRequest: Equatable, Sendable {
 
 /// Reads what a named consumer asks `GET /messages` for.
 extension ConsumerQueue.Wanted {
-    static let names = ["consumer", "lease", "start", "limit", "wait", "pings"]
+    static let names = ["consumer", "lease", "start", "limit", "wait", "pings", "topic"]
     private static let leases = Duration.seconds(1) ... .seconds(3_600)
 
     /// `nil` if the request names no consumer.
@@ -167,7 +172,8 @@ extension ConsumerQueue.Wanted {
         self.init(consumer: try ConsumerName.read(name, field: "consumer"))
         if let limit = try MessagesQuery.limit(query) { self.limit = limit }
         if let wait = try query.wait() { self.wait = wait }
-        pings = try MessagesQuery.pings(query)
+        topics = try MessagesQuery.topics(query)
+        pings = try MessagesQuery.flag("pings", in: query) != false && topics.isEmpty
         if let text = try query.single("lease") { lease = try Self.lease(text) }
         switch try query.single("start") {
         case nil, "oldest": start = .oldest

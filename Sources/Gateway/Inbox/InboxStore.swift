@@ -14,52 +14,48 @@ import Synchronization
 /// It stores one batch at a time, and repeats a batch that fails, so no message overtakes another.
 /// A peer gets no acknowledgement before its messages are stored.
 final class InboxStore: Sendable {
-    /// Messages of one batch.
-    private static let batchMessages = 4_096
-    /// Bytes of the messages of one batch; a single message may have more.
-    private static let batchBytes = 8 * 1024 * 1024
+    /// The size of one batch; a single arrival may be larger.
+    private static let batchLimit: Amount = Amount(messages: 4_096, bytes: 8 << 20)
     /// Messages that wait and did not come by lane, since lanes have limits of their own.
     ///
     /// A further packet or stream is lost; a further batch of an outbox is refused, so the sender
     /// keeps it.
-    private static let waitingMessages = 16_384
-    /// Bytes of these messages.
-    private static let waitingBytes = 64 * 1024 * 1024
+    private static let waitingLimit: Amount = Amount(messages: 16_384, bytes: 64 << 20)
     /// How long after a failure the batch is stored again.
     private static let pause: Duration = .seconds(1)
     /// Peers whose position is held in memory; the journal recognises repeated messages of others.
     static let positionLimit = 65_536
 
-    /// An object, because it passes through several queues, and a copy would retain each part.
-    fileprivate final class Arrival: Sendable {
-        let message: InboxMessage
-        let origin: Origin
-        /// Whether it counts against `waitingMessages` and `waitingBytes`.
-        let isBounded: Bool
+    /// Receives the result for each message of an arrival; `nil` if the journal has failed.
+    typealias Completion = @Sendable (ArraySlice<AppendResult>?) -> Void
 
-        init(message: InboxMessage, origin: Origin) {
-            (self.message, self.origin) = (message, origin)
-            if case .lane = origin { isBounded = false } else { isBounded = true }
+    /// Messages that came together, and are stored in one operation.
+    private struct Arrival: Sendable {
+        let messages: [InboxMessage]
+        /// Their places in the sender's lane or outbox, by which the journal recognises repetitions.
+        ///
+        /// Empty for packets, streams and the node's own messages, which no sender repeats.
+        var positions: [StreamPosition] = []
+        /// Acknowledges the last message, if they came by lane.
+        var acknowledgement: ManualAcknowledgement?
+        var completion: Completion?
+        let bytes: Int
+
+        init(_ messages: [InboxMessage]) {
+            self.messages = messages
+            bytes = messages.reduce(0) { $0 + $1.payload.count }
+        }
+
+        /// What counts against `waitingLimit`.
+        var bounded: Amount {
+            acknowledgement == nil ? Amount(messages: messages.count, bytes: bytes) : .zero
         }
     }
 
-    fileprivate enum Origin: Sendable {
-        /// A packet or a stream, which the sender does not send again.
-        case unconfirmed
-        case lane(ManualAcknowledgement)
-        /// A message of this node, whose sender waits for the completion.
-        case own(Completion)
-        /// A batch of an outbox; its last message carries the batch's completion.
-        case outbox(StreamPosition, Completion?)
-    }
-
-    /// Receives whether all messages are stored.
-    typealias Completion = @Sendable (Bool) -> Void
-
     private struct State: Sendable {
         var waiting: Deque<Arrival> = []
-        /// The waiting messages for which `isBounded` is true.
-        var bounded = (messages: 0, bytes: 0)
+        /// The sum of `Arrival.bounded`, with the batch that is being stored.
+        var bounded: Amount = .zero
         /// Whether a batch is being stored, or will be after a pause.
         var isBusy = false
         /// Why the last batch failed, if it did.
@@ -100,12 +96,7 @@ final class InboxStore: Sendable {
     func accepted(of peer: String) -> LanePosition? { state.withLock { $0.positions[peer] } }
 
     /// Whether half of the room for messages without a lane is free.
-    var hasRoom: Bool {
-        state.withLock {
-            $0.bounded.messages < Self.waitingMessages / 2
-                && $0.bounded.bytes < Self.waitingBytes / 2
-        }
-    }
+    var hasRoom: Bool { state.withLock { !$0.bounded.exceeds(Self.waitingLimit / 2) } }
 
     /// Why messages cannot be stored at the moment; `nil` if they can.
     var trouble: JournalError? { state.withLock { $0.trouble } }
@@ -125,7 +116,7 @@ final class InboxStore: Sendable {
             "inbox_unstored_messages",
             "Messages waiting to be stored.",
             named: "inbox-messages-unstored"
-        ) { $0.waiting.count },
+        ) { $0.waiting.reduce(0) { $0 + $1.messages.count } },
     ]
 
     var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
@@ -134,65 +125,44 @@ final class InboxStore: Sendable {
 
     /// Stores a message; with an acknowledgement if it came by lane.
     func store(_ message: InboxMessage, _ acknowledgement: ManualAcknowledgement?) {
-        let origin: Origin = acknowledgement.map { .lane($0) } ?? .unconfirmed
-        guard !enqueue([Arrival(message: message, origin: origin)]) else { return }
-        state.withLock { $0.lost += 1 }
+        var arrival = Arrival([message])
+        arrival.acknowledgement = acknowledgement
+        arrival.positions = acknowledgement.map { [StreamPosition($0.receipt, of: $0.peer)] } ?? []
+        if !enqueue(arrival) { state.withLock { $0.lost += 1 } }
     }
 
     /// Stores the messages of a lane; `message` converts each.
     func store(_ arrivals: LaneArrivals, _ message: (LaneArrivals.Message) -> InboxMessage) {
-        let all = arrivals.messages.map { arrival in
-            let origin = arrivals.acknowledgement(through: arrival.position).map(Origin.lane)
-            return Arrival(message: message(arrival), origin: origin ?? .unconfirmed)
+        guard let last = arrivals.messages.last else { return }
+        var arrival = Arrival(arrivals.messages.map(message))
+        arrival.acknowledgement = arrivals.acknowledgement(through: last.position)
+        arrival.positions = arrivals.messages.map {
+            StreamPosition($0.position, of: arrivals.sender)
         }
-        guard !enqueue(all) else { return }
-        state.withLock { $0.lost += UInt64(all.count) }
+        if !enqueue(arrival) { state.withLock { $0.lost += UInt64(arrival.messages.count) } }
     }
 
-    /// Stores all messages of an outbox's batch, or none.
+    /// Stores the messages of an outbox's batch, or without `positions` those of this node.
     ///
-    /// - Returns: false if there is no room now; `completion` is not called then.
+    /// - Returns: false if they cannot wait for the journal now; `completion` is not called then.
     func store(
-        _ messages: [(InboxMessage, StreamPosition)],
+        _ messages: [InboxMessage],
+        at positions: [StreamPosition] = [],
         _ completion: @escaping Completion
     ) -> Bool {
-        enqueue(
-            messages.enumerated().map { index, arrival in
-                let isLast = index == messages.count - 1
-                let origin = Origin.outbox(arrival.1, isLast ? completion : nil)
-                return Arrival(message: arrival.0, origin: origin)
-            }
-        )
+        var arrival = Arrival(messages)
+        (arrival.positions, arrival.completion) = (positions, completion)
+        return enqueue(arrival)
     }
 
-    /// Stores messages that this node has sent to itself, like those of an outbox's batch.
-    func store(own messages: [InboxMessage], _ completion: @escaping Completion) -> Bool {
-        // The journal may refuse one message and store the others.
-        let tally: Mutex<(left: Int, isStored: Bool)> = Mutex((messages.count, true))
-        let origin: Origin = .own { isStored in
-            let now = tally.withLock { tally in
-                tally = (tally.left - 1, tally.isStored && isStored)
-                return tally
-            }
-            if now.left == 0 { completion(now.isStored) }
-        }
-        return enqueue(messages.map { Arrival(message: $0, origin: origin) })
-    }
-
-    private func enqueue(_ arrivals: [Arrival]) -> Bool {
+    private func enqueue(_ arrival: Arrival) -> Bool {
         let (isEnqueued, isFirst) = state.withLock { state in
-            if let trouble = state.trouble, !trouble.canGoOn { return (false, false) }
-            if let first = arrivals.first, first.isBounded {
-                let bytes = arrivals.reduce(0) { $0 + $1.message.payload.count }
-                guard state.bounded.messages + arrivals.count <= Self.waitingMessages,
-                    state.bounded.bytes + bytes <= Self.waitingBytes
-                else { return (false, false) }
-                state.bounded.messages += arrivals.count
-                state.bounded.bytes += bytes
-            }
-            state.waiting.append(contentsOf: arrivals)
-            defer { state.isBusy = true }
-            return (true, !state.isBusy)
+            guard state.trouble?.canGoOn != false,
+                !(state.bounded + arrival.bounded).exceeds(Self.waitingLimit)
+            else { return (false, false) }
+            state.bounded += arrival.bounded
+            state.waiting.append(arrival)
+            return (true, !exchange(&state.isBusy, with: true))
         }
         if isFirst { storeBatch() }
         return isEnqueued
@@ -206,8 +176,15 @@ final class InboxStore: Sendable {
             return batch
         }
         guard !batch.isEmpty else { return }
-        let arrivals = batch.map { (JournalMessage($0.message), $0.position) }
-        journal.perform(.receive(arrivals)) { [weak self] result in
+        var rows: [(JournalMessage, StreamPosition?)] = []
+        rows.reserveCapacity(batch.reduce(0) { $0 + $1.messages.count })
+        for arrival in batch {
+            for index in arrival.messages.indices {
+                let position = arrival.positions.isEmpty ? nil : arrival.positions[index]
+                rows.append((JournalMessage(arrival.messages[index]), position))
+            }
+        }
+        journal.perform(.receive(rows)) { [weak self] result in
             guard let self else { return }
             switch result {
             case .success(let results): stored(batch, results)
@@ -217,114 +194,77 @@ final class InboxStore: Sendable {
     }
 
     private func takeBatch(_ state: inout State) -> [Arrival] {
-        var batch: [Arrival] = []
-        var bytes = 0
+        var (batch, size): ([Arrival], Amount) = ([], .zero)
         // A message that the journal refuses must not fail a whole batch again.
-        let most = state.trouble?.isCausedByMessage == true ? 1 : Self.batchMessages
-        while batch.count < most, let next = state.waiting.first {
-            bytes += next.message.payload.count
-            guard batch.isEmpty || bytes <= Self.batchBytes else { break }
-            batch.append(next)
-            state.waiting.removeFirst()
+        let limit = state.trouble?.isCausedByMessage == true ? .zero : Self.batchLimit
+        while let next = state.waiting.first {
+            size += Amount(messages: next.messages.count, bytes: next.bytes)
+            guard batch.isEmpty || !size.exceeds(limit) else { break }
+            batch.append(state.waiting.removeFirst())
         }
         return batch
     }
 
     private func stored(_ batch: [Arrival], _ results: [AppendResult]) {
         var entries: [InboxPage.Entry] = []
+        entries.reserveCapacity(results.count)
         /// The latest of each peer, which covers the earlier ones.
         var acknowledgements: [String: ManualAcknowledgement] = [:]
-        var latest: ManualAcknowledgement?
-        entries.reserveCapacity(batch.count)
-        for (arrival, result) in zip(batch, results) {
-            if case .stored(let sequence) = result {
-                entries.append(InboxPage.Entry(sequence: sequence, message: arrival.message))
+        var completions: [(Completion, ArraySlice<AppendResult>)] = []
+        var rest = results[...]
+        for arrival in batch {
+            let own = rest.prefix(arrival.messages.count)
+            rest = rest.dropFirst(own.count)
+            for case (let message, .stored(let sequence)) in zip(arrival.messages, own) {
+                entries.append(InboxPage.Entry(sequence: sequence, message: message))
             }
-            guard case .lane(let next) = arrival.origin else { continue }
-            // Most messages follow one of the same peer, and need no look into the dictionary.
-            if let latest, latest.peer != next.peer { acknowledgements[latest.peer] = latest }
-            latest = next
+            if let latest = arrival.acknowledgement { acknowledgements[latest.peer] = latest }
+            if let completion = arrival.completion { completions.append((completion, own)) }
         }
-        if let latest { acknowledgements[latest.peer] = latest }
         let (isOver, whenStored) = state.withLock { state in
-            release(batch, &state)
-            state.repeated += UInt64(batch.count - entries.count)
+            for arrival in batch { state.bounded -= arrival.bounded }
+            state.repeated += UInt64(results.count { $0 == .repeated })
             for (peer, latest) in acknowledgements
             where state.positions.count < Self.positionLimit || state.positions[peer] != nil {
                 state.positions[peer] = latest.receipt
             }
-            defer { state.trouble = nil }
-            return (state.trouble != nil, state.whenStored)
+            return (state.trouble.take() != nil, state.whenStored)
         }
         if isOver { logger.notice("messages can be stored again") }
         whenStored?(entries)
         for latest in acknowledgements.values { latest.acknowledge() }
-        Self.complete(batch, true)
+        for (completion, results) in completions { completion(results) }
         storeBatch()
     }
 
     private func failed(_ batch: [Arrival], _ error: JournalError) {
+        let isAtFault = error.isCausedByMessage && batch.count == 1 && batch[0].positions.isEmpty
         let (isNews, lost) = state.withLock { state in
-            let isNews = state.trouble == nil
-            state.trouble = error
-            guard !error.canGoOn || batch.isOneUnconfirmed && error.isCausedByMessage else {
+            let isNews = exchange(&state.trouble, with: error) == nil
+            guard !error.canGoOn || isAtFault else {
                 state.waiting.prepend(contentsOf: batch)
                 return (isNews, [Arrival]())
             }
-            var lost = batch
-            release(batch, &state)
-            if !error.canGoOn {
-                lost += state.waiting
-                state.waiting = []
-                state.bounded = (0, 0)
+            let lost = error.canGoOn ? batch : batch + exchange(&state.waiting, with: [])
+            for arrival in lost {
+                state.bounded -= arrival.bounded
+                state.lost += UInt64(arrival.messages.count)
             }
-            state.lost += UInt64(lost.count)
             return (isNews, lost)
         }
         if isNews {
             logger.error("messages cannot be stored", metadata: ["reason": "\(error)"])
         }
-        Self.complete(lost, false)
+        for arrival in lost { arrival.completion?(nil) }
         guard error.canGoOn else { return }
         journal.after(Self.pause) { [weak self] in self?.storeBatch() }
     }
-
-    private static func complete(_ arrivals: [Arrival], _ isStored: Bool) {
-        for arrival in arrivals {
-            if case .outbox(_, let completion?) = arrival.origin { completion(isStored) }
-            if case .own(let completion) = arrival.origin { completion(isStored) }
-        }
-    }
-
-    private func release(_ batch: [Arrival], _ state: inout State) {
-        for arrival in batch where arrival.isBounded {
-            state.bounded.messages -= 1
-            state.bounded.bytes -= arrival.message.payload.count
-        }
-    }
 }
 
-extension InboxStore.Arrival {
-    /// The position in the sender's lane or outbox, by which the journal recognises repetitions.
-    fileprivate var position: StreamPosition? {
-        switch origin {
-        case .unconfirmed, .own: return nil
-        case .outbox(let position, _): return position
-        case .lane(let acknowledgement):
-            let epoch = acknowledgement.receipt.epoch
-            return StreamPosition(
-                peer: acknowledgement.peer,
-                stream: .lane(high: epoch.high, low: epoch.low),
-                sequence: acknowledgement.receipt.number
-            )
-        }
-    }
-}
-
-extension [InboxStore.Arrival] {
-    /// Whether this is a single message that no sender sends again, and that may be dropped.
-    fileprivate var isOneUnconfirmed: Bool {
-        count == 1 && self[0].position == nil
+extension StreamPosition {
+    fileprivate init(_ position: LanePosition, of peer: String) {
+        let lane = SenderStream.lane(high: position.epoch.high, low: position.epoch.low)
+        self.init(peer: peer, stream: lane, sequence: position.number)
     }
 }
 
@@ -354,6 +294,7 @@ extension JournalMessage {
             receivedAtUnixMilliseconds: message.receivedAtUnixMilliseconds,
             sender: message.sender,
             carrier: message.carrier.rawValue,
+            topic: message.topic,
             payload: message.payload,
             isPing: message.isPing
         )
@@ -366,7 +307,8 @@ extension InboxMessage {
             receivedAtUnixMilliseconds: message.receivedAtUnixMilliseconds,
             sender: message.sender,
             carrier: MessageCarrier(stored: message.carrier),
-            payload: message.payload
+            payload: message.payload,
+            topic: message.topic
         )
     }
 }

@@ -29,6 +29,7 @@ struct MessageWriter {
         json.member("seq", sequence)
         json.member("attempt", attempt)
         json.raw(rendered[...])
+        json.member("topic", message.topic)
         json.member("bytes", message.payload.count)
         if let game = PingPongMessage(payload: message.payload) {
             json.member("key", game.key)

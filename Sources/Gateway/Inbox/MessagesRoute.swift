@@ -7,7 +7,6 @@ import JSONText
 import Journal
 import Messaging
 import Reactor
-import Synchronization
 
 /// `GET /messages`: the messages that have reached this node.
 struct MessagesRoute: Sendable {
@@ -49,6 +48,7 @@ struct MessagesRoute: Sendable {
                 response.whenLost = consumers.takingBack(lease, of: wanted.consumer)
                 return response
             case .tooManyConsumers(let limit): throw .tooManyConsumers(limit)
+            case .otherTopics(let topics): throw .otherTopics(topics, of: wanted.consumer)
             case nil: throw .tooManyWaiting
             }
         }
@@ -62,57 +62,27 @@ struct MessagesRoute: Sendable {
     }
 
     private func list(_ query: MessagesQuery) -> Handling {
-        if let history = feed.history(after: query.after, pings: query.pings) {
+        let reader = InboxReader(query, of: feed)
+        let history = feed.history(for: query, after: query.after)
+        // A page of the journal may have no message of the topics, and then the request waits on.
+        if let history, query.topics.isEmpty || query.wait < .seconds(1) {
             return .task(.journal()) { () async throws(Problem) in
                 try await Problem.fromJournal { () async throws(JournalError) in
-                    Self.response(try await history.page(query))
+                    reader.response(try await history.page(query, after: query.after))
                 }
             }
         }
-        let first = read(query, after: query.after)
-        guard first.isEmpty, query.wait > .zero else { return .now(Self.response(first)) }
-        let position = ReadPosition(after: first.next - 1)
-        return .parked(on: feed.inboxTopic, deadline: query.wait) { last in
-            let page = position.advance { read(query, after: $0) }
-            return last || !page.isEmpty ? Self.response(page) : nil
-        }
-    }
-
-    private func read(_ query: MessagesQuery, after: UInt64?) -> InboxPage {
-        feed.page(query, after: after, payloadBytes: Self.payloadBytes)
-    }
-
-    private static func response(_ page: InboxPage) -> Response {
-        let payloads = page.entries.reduce(0) { $0 + $1.message.payload.count }
-        var json = JSONWriter(capacity: 128 + 192 * page.entries.count + 3 * payloads)
-        json.write(page)
-        return Response(json: json)
-    }
-}
-
-extension InboxPage {
-    /// Whether a waiting client goes on waiting.
-    fileprivate var isEmpty: Bool { entries.isEmpty && !gap }
-}
-
-/// Up to which message a waiting request has read, so that no message is read twice for it.
-private final class ReadPosition: Sendable {
-    private let after: Atomic<UInt64>
-
-    init(after: UInt64) { self.after = Atomic(after) }
-
-    /// Reads the next page, on the loop of the request.
-    func advance(_ read: (UInt64) -> InboxPage) -> InboxPage {
-        let page = read(after.load(ordering: .relaxed))
-        if page.isEmpty { after.store(page.next - 1, ordering: .relaxed) }
-        return page
+        if let response = reader.response(isLast: query.wait == .zero) { return .now(response) }
+        return .parked(on: feed.inboxTopic, deadline: query.wait, check: reader.response(isLast:))
     }
 }
 
 /// The parameters of `GET /messages` without a consumer.
 struct MessagesQuery: Equatable, Sendable {
     static let limits = 1...1_000
-    static let names = ["after", "limit", "wait", "key", "pings"]
+    static let names = ["after", "limit", "wait", "key", "pings", "topic", "peek"]
+    /// Topics that one request may name.
+    private static let topicLimit: Int = 16
 
     /// Only messages with a higher number are returned.
     var after: UInt64?
@@ -124,6 +94,10 @@ struct MessagesQuery: Equatable, Sendable {
     var key: String?
     /// Whether pings and pongs are returned.
     var pings = true
+    /// Only messages with one of these topics are returned, unless it is empty.
+    var topics: [String] = []
+    /// Whether the client only looks, so that durable messages go on waiting for their reader.
+    var isPeeking: Bool = false
 
     init(_ query: Query) throws(Problem) {
         for pair in query.pairs {
@@ -135,16 +109,28 @@ struct MessagesQuery: Equatable, Sendable {
         if let limit = try Self.limit(query) { self.limit = limit }
         if let wait = try query.wait() { self.wait = wait }
         key = try query.single("key")
-        pings = try Self.pings(query)
+        topics = try Self.topics(query)
+        pings = try Self.flag("pings", in: query) != false && topics.isEmpty
+        isPeeking = try Self.flag("peek", in: query) ?? false
     }
 
-    /// Reads `pings`, which is true if it is not given.
-    static func pings(_ query: Query) throws(Problem) -> Bool {
-        switch try query.single("pings") {
-        case nil, "true": return true
-        case "false": return false
-        default: throw .invalidRequest(field: "pings", reason: "pings must be true or false.")
+    /// Reads a parameter that is true or false, if it is given.
+    static func flag(_ name: String, in query: Query) throws(Problem) -> Bool? {
+        guard let text = try query.single(name) else { return nil }
+        guard let value = Bool(text) else {
+            throw .invalidRequest(field: name, reason: "\(name) must be true or false.")
         }
+        return value
+    }
+
+    /// Reads `topic`, which may be repeated.
+    static func topics(_ query: Query) throws(Problem) -> [String] {
+        let names = query.all("topic")
+        guard names.count <= topicLimit else {
+            let reason = "topic may be given \(topicLimit) times; leave it out for all messages."
+            throw .invalidRequest(field: "topic", reason: reason)
+        }
+        return try names.map(SendRequest.topic)
     }
 
     /// Reads `limit`, if it is given.
@@ -158,51 +144,6 @@ struct MessagesQuery: Equatable, Sendable {
             )
         }
         return limit
-    }
-}
-
-/// Reads older messages from the journal, which memory does not hold any more.
-struct InboxHistory: Sendable {
-    /// Pieces of the inbox that are searched for one response.
-    private static let pieces = 16
-    /// Messages of one piece.
-    private static let pieceMessages = 1_000
-
-    let journal: JournalStore
-
-    /// Returns the same page as `Inbox.page`.
-    ///
-    /// With a key, the search may end early, even without a message; the client goes on from
-    /// `next`.
-    func page(_ query: MessagesQuery) async throws(JournalError) -> InboxPage {
-        let after = query.after ?? 0
-        var page = InboxPage(next: after + 1, oldest: 0, gap: false)
-        for number in 1...Self.pieces {
-            let piece = try await journal.perform(
-                .page(
-                    from: page.next,
-                    limit: query.key == nil ? query.limit : Self.pieceMessages,
-                    payloadBytes: MessagesRoute.payloadBytes,
-                    pings: query.pings
-                )
-            )
-            if number == 1 {
-                // Numbers below the first belong to an earlier journal, so they leave no gap.
-                page.gap = (after == 0 ? piece.first - 1 : after) < piece.deleted
-            }
-            (page.next, page.oldest) = (piece.next, piece.oldest)
-            for entry in piece.entries {
-                guard page.entries.count < query.limit else {
-                    page.next = entry.sequence
-                    break
-                }
-                let message = InboxMessage(entry.message)
-                if let key = query.key, message.pingPong?.key != key { continue }
-                page.entries.append(InboxPage.Entry(sequence: entry.sequence, message: message))
-            }
-            if query.key == nil || !page.entries.isEmpty || piece.entries.isEmpty { break }
-        }
-        return page
     }
 }
 

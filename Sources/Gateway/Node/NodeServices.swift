@@ -25,6 +25,7 @@ final class NodeServices: Sendable {
     /// `nil` without a journal, like the outbox.
     let consumers: ConsumerQueue?
     private let outbox: Outbox?
+    private let durables: OutboxReceiver
     private let parts: GatewayParts
     private let server: ServerReference
     private let receipts: DeliveryTracker
@@ -60,18 +61,20 @@ final class NodeServices: Sendable {
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
+        durables = OutboxReceiver(feed, node: access.node)
         idempotency = Idempotency(journal)
         counts = NamedCounts(sources: [
             { server.readings }, { feed.readings },
             { [consumers] in consumers?.readings ?? ConsumerQueue.noReadings },
             { [outbox] in outbox?.readings ?? Outbox.noReadings },
+            { [durables] in durables.readings },
             { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
             { parts.calls.readings(CallBroker.callMetrics) },
             { [proxyCounts] in proxyCounts.readings },
             { [eventsAndQueries] in eventsAndQueries.readings },
             { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
-        forgetting = ForgetRoute(access: access, history: parts.history)
+        forgetting = ForgetRoute(access: access, history: parts.history, outbox: outbox)
         own = SelfRoute(
             access: access,
             server: server,
@@ -79,7 +82,7 @@ final class NodeServices: Sendable {
             admission: admission,
             version: settings.version
         )
-        diagnosis = DiagnosisRoutes(access, parts, counts: counts, settings)
+        diagnosis = DiagnosisRoutes(access, parts, outbox, counts: counts, settings)
     }
 
     func add(to routes: inout Router) {
@@ -89,6 +92,7 @@ final class NodeServices: Sendable {
         SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)
             .add(to: &routes)
         BatchRoute(access: access, keys: idempotency, outbox: outbox).add(to: &routes)
+        OutboxRoute(outbox: outbox, roster: access.roster).add(to: &routes)
         BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
         proxyRoute.add(to: &routes, hosts: admission)
         DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
@@ -126,7 +130,7 @@ final class NodeServices: Sendable {
         for method in PeerMethod.allCases {
             methods[method.rawValue] =
                 switch method {
-                case .deliver: method.answered(by: parts.feed.receiveBatch)
+                case .deliver: method.answered(by: durables.answer)
                 case .event: method.answered(by: parts.feed.receiveEvents)
                 case .query: method.answered(by: eventsAndQueries.responder.answer)
                 case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }

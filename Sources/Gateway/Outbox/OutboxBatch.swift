@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Journal
-import Memberlist
+import Messaging
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
 /// (docs/lane-protocol.md §8).
 ///
 /// It consists of the identity of the sender's journal (8 bytes), and for each message the number
-/// (8 bytes), the length of the payload (4 bytes) and the payload. Numbers are big-endian, and grow
-/// from message to message.
+/// (8 bytes), the lengths of the topic (1 byte) and of the payload (3 bytes), the topic and the
+/// payload. Numbers are big-endian, and grow from message to message.
 struct OutboxBatch: Equatable, Sendable {
     struct Entry: Equatable, Sendable {
         var number: UInt64
         var payload: [UInt8]
+        var topic: String?
     }
 
     /// The largest payload in bytes.
@@ -23,6 +23,11 @@ struct OutboxBatch: Equatable, Sendable {
     static let payloadBytes = 512 << 10
     /// The largest batch in bytes that this program accepts.
     static let byteLimit = 2 << 20
+
+    /// The error for bytes that are not a batch; releases before 0.4.0 answer a topic so.
+    static let refusal: String = "the request is not a batch of messages"
+    /// The same error of 0.1.0.
+    static let firstRefusal: String = "this is no parcel"
 
     var identity: UInt64
     var entries: [Entry]
@@ -38,11 +43,17 @@ struct OutboxBatch: Equatable, Sendable {
         guard let identity = Self.take(8, from: &rest) else { return nil }
         var entries: [Entry] = []
         while !rest.isEmpty {
-            guard let number = Self.take(8, from: &rest), let count = Self.take(4, from: &rest),
-                count <= Self.payloadLimit, Int(count) <= rest.count,
+            guard let number = Self.take(8, from: &rest), let named = Self.take(1, from: &rest),
+                let count = Self.take(3, from: &rest),
+                count <= Self.payloadLimit, Int(named + count) <= rest.count,
                 entries.last.map({ $0.number < number }) ?? true
             else { return nil }
-            entries.append(Entry(number: number, payload: Array(rest.prefix(Int(count)))))
+            let topic = rest.prefix(Int(named)).withUnsafeBytes(TopicName.read)
+            guard named == 0 || topic != nil else { return nil }
+            rest = rest.dropFirst(Int(named))
+            entries.append(
+                Entry(number: number, payload: Array(rest.prefix(Int(count))), topic: topic)
+            )
             rest = rest.dropFirst(Int(count))
         }
         guard !entries.isEmpty else { return nil }
@@ -55,7 +66,12 @@ struct OutboxBatch: Equatable, Sendable {
         Self.put(identity, 8, to: &bytes)
         for entry in entries {
             Self.put(entry.number, 8, to: &bytes)
-            Self.put(UInt64(entry.payload.count), 4, to: &bytes)
+            Self.put(
+                UInt64(entry.topic?.utf8.count ?? 0) << 24 | UInt64(entry.payload.count),
+                4,
+                to: &bytes
+            )
+            if let topic = entry.topic { bytes += topic.utf8 }
             bytes += entry.payload
         }
         return bytes
@@ -108,58 +124,27 @@ struct OutboxReply: Equatable, Sendable {
     }
 }
 
-extension Feed {
-    /// Stores a batch of another member's outbox; the sender keeps it until this returns.
-    func receiveBatch(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
-        guard let batch = OutboxBatch(bytes) else {
-            throw .failed("the request is not a batch of messages")
-        }
-        let known = await outboxes(of: request.caller)
-        let isStored: Bool? = await withCheckedContinuation { continuation in
-            let isTaken = take(batch, of: request.caller) { continuation.resume(returning: $0) }
-            if !isTaken { continuation.resume(returning: nil) }
-        }
-        guard let isStored else { throw .busy }
-        guard isStored else { throw .failed("") }
-        return OutboxReply(to: batch.identity, known).bytes
-    }
-}
+/// The error of a recipient whose inbox has room only for a part of a batch, or for no message.
+///
+/// Earlier releases take it for any error, and send the whole batch again.
+struct InboxFull: Equatable, Sendable {
+    private static let word: String = "inbox-full"
 
-/// The highest number that has come of each outbox, by which repeated messages are recognised.
-struct OutboxDuplicateFilter: Sendable {
-    /// The number of members; above it all are forgotten, and on a node without a journal a message
-    /// that is sent again may appear twice.
-    static let limit = 4_096
-    /// The number of outboxes of one member; above it the one silent longest is forgotten.
-    static let outboxesPerMember = 4
+    /// How many of the first messages the recipient has now.
+    let held: Int
+    /// See `OutboxReply.highest`.
+    let highest: UInt64
 
-    struct Outbox: Equatable, Sendable {
-        let identity: UInt64
-        var highest: UInt64
+    init(held: Int, highest: UInt64) { (self.held, self.highest) = (held, highest) }
+
+    /// Reads the text of the error; `nil` for any other.
+    init?(_ text: String) {
+        let words = text.split(separator: " ", maxSplits: 3)
+        guard words.count >= 3, words[0] == Self.word, let held = UInt32(words[1]),
+            let highest = UInt64(words[2])
+        else { return nil }
+        self.init(held: Int(held), highest: highest)
     }
 
-    /// By member; the outbox that was heard last comes last.
-    private var outboxes: [String: [Outbox]] = [:]
-
-    /// The outboxes of a member; `nil` if nothing has come from it.
-    subscript(member: String) -> [Outbox]? { outboxes[member] }
-
-    /// Notes a message; true if this message or a later one of its outbox has come before.
-    mutating func isRepeat(_ position: StreamPosition) -> Bool {
-        guard case .outbox(let identity) = position.stream else { return false }
-        var known = outboxes[position.peer] ?? []
-        if known.last?.identity != identity {
-            let index = known.firstIndex { $0.identity == identity }
-            known.append(
-                index.map { known.remove(at: $0) } ?? Outbox(identity: identity, highest: 0)
-            )
-            if known.count > Self.outboxesPerMember { known.removeFirst() }
-        }
-        let last = known.count - 1
-        let isRepeat = known[last].highest >= position.sequence
-        known[last].highest = max(known[last].highest, position.sequence)
-        if outboxes.count >= Self.limit, outboxes[position.peer] == nil { outboxes = [:] }
-        outboxes[position.peer] = known
-        return isRepeat
-    }
+    var text: String { "\(Self.word) \(held) \(highest)" }
 }

@@ -7,7 +7,7 @@ import Synchronization
 /// A task that is woken while it runs takes another step before it ends. Otherwise a message that
 /// is added just after the task has found the outbox empty would stay there.
 ///
-/// `Outbox` and `EventOutbox` each have one.
+/// `OutboxDelivery` and `EventOutbox` each have one.
 final class OutboxSender: Sendable {
     private enum Job: Hashable {
         case send(to: String)

@@ -42,9 +42,9 @@ final class OutboxWaits: Sendable {
     var isEnding: Bool { state.withLock { $0.isEnding } }
 
     /// Begins to follow copies; call it on the journal's thread, so that no result comes before.
-    func add(_ numbers: Range<UInt64>) {
-        let statuses = [OutboxStatus](repeating: .waiting, count: numbers.count)
-        let batch = Batch(numbers: numbers, statuses: statuses, waiting: numbers.count)
+    func add(_ numbers: Range<UInt64>, _ statuses: [OutboxStatus]) {
+        let waiting = statuses.count { $0 == .waiting }
+        let batch = Batch(numbers: numbers, statuses: statuses, waiting: waiting)
         state.withLock { $0.batches.append(batch) }
     }
 

@@ -46,3 +46,16 @@ enum EntityTag {
         return false
     }
 }
+
+extension [UInt8] {
+    /// Reads one member of a response of the API, if these bytes are a JSON object that has it.
+    func member<Value>(_ name: String, _ read: (inout JSONReader) -> Value?) -> Value? {
+        var reader = JSONReader(self)
+        guard (try? reader.enterObject()) != nil else { return nil }
+        while let key = try? reader.nextKey() {
+            if key == name { return read(&reader) }
+            guard (try? reader.skip()) != nil else { break }
+        }
+        return nil
+    }
+}

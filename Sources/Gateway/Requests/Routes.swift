@@ -58,6 +58,8 @@ struct Deadline: Sendable {
     /// Whether the work is cancelled when the client leaves, or the time is over.
     let cancelsWork: Bool
     let response: @Sendable () -> Response
+    /// What the request gets instead of `response` if the server stops before the time is over.
+    private(set) var atStop: Problem?
 
     init(_ time: Duration, cancelsWork: Bool = false, response: @escaping @Sendable () -> Response)
     {
@@ -82,7 +84,21 @@ struct Deadline: Sendable {
 
     /// For work that asks the journal for the last time after `wait`.
     static func journal(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
-        Deadline(wait + journalTimeout, or: .journalUnresponsive, cancelsWork: cancelsWork)
+        var deadline = Deadline(
+            wait + journalTimeout,
+            or: .journalUnresponsive,
+            cancelsWork: cancelsWork
+        )
+        deadline.atStop = .nodeStopping
+        return deadline
+    }
+
+    /// Returns what makes the response of a request that begins now.
+    fileprivate func start() -> @Sendable () -> Response {
+        guard let atStop else { return response }
+        // The loop's clock, which decides that the time is over, may be a turn behind this one.
+        let end = ContinuousClock.now + time - .milliseconds(500)
+        return { .now < end ? atStop.response : response() }
     }
 }
 
@@ -133,15 +149,16 @@ enum Handling: Sendable {
         let task = Task {
             do throws(Problem) { try await work() } catch { responder.complete { error.response } }
         }
+        let response = deadline.start()
         guard deadline.cancelsWork else {
-            return .later(deadline: deadline.time, onDeadline: deadline.response)
+            return .later(deadline: deadline.time, onDeadline: response)
         }
         return .later(
             deadline: deadline.time,
             whenGone: { task.cancel() },
             onDeadline: {
                 task.cancel()
-                return deadline.response()
+                return response()
             }
         )
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
-import Determinism
+import GatewayAPI
 import HTTP1
 import HTTPServer
+import JSONText
 import Journal
-import Reactor
 import Synchronization
 import WireSecurity
 
@@ -23,7 +23,12 @@ final class Idempotency: Sendable {
         var refused: UInt64 = 0
     }
 
+    /// Requests with a key that may be in progress at once.
+    private static let runningLimit: Int = 100_000
+
     private let store: IdempotencyStore
+    /// The digests of the requests in progress, by their keys.
+    private let running: Mutex<[String: [UInt8]]> = Mutex([:])
     private let counts = Mutex(Counts())
 
     init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
@@ -38,34 +43,78 @@ final class Idempotency: Sendable {
         within timeout: Duration,
         _ work: @escaping @Sendable () throws(Problem) -> Handling
     ) throws(Problem) -> Handling {
-        guard let key = try IdempotencyKey(request.fields) else { return try work() }
-        let digest = RequestDigest.of(request)
+        guard let key = try RequestKey(request) else { return try work() }
         return .task(.journal(after: timeout)) { [self] in
-            await response(to: key.text, digest, work)
+            await alone(with: key) { () async throws(JournalError) in
+                let claim = try await store.claim(key.text, digest: key.digest)
+                guard case .claimed(let number) = claim else {
+                    return await response(to: key, claim)
+                }
+                counts.withLock { $0.claimed += 1 }
+                return await carryOut(work, number)
+            }
         }
     }
 
-    private func response(
-        to key: String,
-        _ digest: [UInt8],
-        _ work: @Sendable () throws(Problem) -> Handling
-    ) async -> Response {
-        let problem: Problem
-        do throws(JournalError) {
-            switch try await store.claim(key, digest: digest) {
-            case .claimed(let number):
+    /// Carries out a request whose effect is one operation of the journal.
+    ///
+    /// `work` gets the key if it is new, and must store it in that operation. So a restart leaves
+    /// no request of which it is unknown whether it was carried out.
+    func onceInJournal(
+        _ request: Request,
+        within deadline: Deadline,
+        _ work: @escaping @Sendable (RequestKey?) async throws(Problem) -> Response
+    ) throws(Problem) -> Handling {
+        guard let key = try RequestKey(request) else {
+            return .task(deadline) { () async throws(Problem) in try await work(nil) }
+        }
+        return .task(deadline) { [self] in
+            await alone(with: key) { () async throws(JournalError) in
+                if let claim = try await store.lookUp(key.text, digest: key.digest) {
+                    return await response(to: key, claim)
+                }
                 counts.withLock { $0.claimed += 1 }
-                return await carryOut(work, number)
-            case .finished(let answer):
-                counts.withLock { $0.replayed += 1 }
-                return Response(replaying: answer)
-            case .inFlight: problem = .keyInFlight
-            case .interrupted: problem = .keyInterrupted
-            case .otherBody: problem = .keyReused
-            case .tooMany: problem = .overloaded
+                do throws(Problem) { return try await work(key) } catch { return error.response }
             }
-        } catch {
+        }
+    }
+
+    /// Runs `body`, unless another request with the key is in progress.
+    private func alone(
+        with key: RequestKey,
+        _ body: () async throws(JournalError) -> Response
+    ) async -> Response {
+        let refusal: KeyClaim? = running.withLock { running in
+            if let digest = running[key.text] {
+                return digest == key.digest ? .inFlight : .otherBody
+            }
+            guard running.count < Self.runningLimit else { return .tooMany(limit: running.count) }
+            running[key.text] = key.digest
+            return nil
+        }
+        if let refusal { return await response(to: key, refusal) }
+        defer { running.withLock { $0[key.text] = nil } }
+        do throws(JournalError) { return try await body() } catch {
             return Problem.journal(error).response
+        }
+    }
+
+    /// The response to a request that does not get its key.
+    private func response(to key: RequestKey, _ claim: KeyClaim) async -> Response {
+        let problem: Problem
+        switch claim {
+        case .finished(let answer):
+            counts.withLock { $0.replayed += 1 }
+            return Response(replaying: answer)
+        case .inFlight, .claimed: problem = .keyInFlight
+        case .interrupted: problem = .keyInterrupted
+        case .tooMany: problem = .overloaded
+        case .otherBody:
+            // Lets a client that cuts its input differently find the end of the first batch.
+            let messages = await store.response(of: key.text)?.body.member("messages") {
+                $0.plainUnsigned()
+            }
+            problem = Problem.keyReused.with(\.messages, messages.map { Int(clamping: $0) })
         }
         counts.withLock { $0.refused += 1 }
         return problem.response
@@ -82,10 +131,11 @@ final class Idempotency: Sendable {
         let outcome = await Reply.response { Reply(to: $0, work) }
         let (response, isInTime) = outcome ?? (Problem.nodeUnresponsive.response, true)
         // After the deadline it is mostly unknown what was done: that response is stored.
-        if response.saysNothingWasDone, isInTime || response.fields.contains("Retry-After") {
+        let stored = StoredResponse(response)
+        if stored.saysNothingWasDone, isInTime || response.fields.contains("Retry-After") {
             await store.release(claim)
         } else {
-            await store.finish(claim, StoredResponse(response))
+            await store.finish(claim, stored)
         }
         return response
     }
@@ -110,12 +160,20 @@ final class Idempotency: Sendable {
 }
 
 extension StoredResponse {
-    fileprivate init(_ response: Response) {
+    init(_ response: Response) {
         self.init(
             status: Int(response.status.code),
             type: response.fields["Content-Type"] ?? "",
             body: response.body
         )
+    }
+
+    /// Whether the request may be carried out when it is repeated.
+    ///
+    /// A 502 is `retryable` only if it is known that no copy has arrived.
+    fileprivate var saysNothingWasDone: Bool {
+        guard status != 502 else { return body.member("retryable") { try? $0.bool() } == true }
+        return (400..<500).contains(status) || status == 503 || status == 507
     }
 }
 
@@ -128,11 +186,6 @@ extension Response {
             body: answer.body
         )
         if !answer.type.isEmpty { fields.append("Content-Type", answer.type) }
-    }
-
-    /// Whether the request may be carried out when it is repeated.
-    fileprivate var saysNothingWasDone: Bool {
-        (400..<500).contains(status.code) || status.code == 503 || status.code == 507
     }
 }
 
@@ -203,6 +256,18 @@ struct IdempotencyKey: Equatable, Sendable {
     }
 }
 
+/// The idempotency key of a request, and the digest of the request.
+struct RequestKey: Sendable {
+    let text: String
+    let digest: [UInt8]
+
+    /// `nil` if the request has no key.
+    fileprivate init?(_ request: Request) throws(Problem) {
+        guard let key = try IdempotencyKey(request.fields) else { return nil }
+        (text, digest) = (key.text, RequestDigest.of(request))
+    }
+}
+
 /// Tells whether two requests with the same key are the same request.
 enum RequestDigest {
     /// Returns the SHA-256 of method, path, parameters, and the body with its type.
@@ -224,127 +289,5 @@ enum RequestDigest {
         add((request.fields["Content-Type"] ?? "").utf8)
         add(request.body)
         return ContentHash.sha256(content)
-    }
-}
-
-/// Stores idempotency keys in the journal if there is one, otherwise in memory.
-final class IdempotencyStore: Sendable {
-    private let journal: JournalStore?
-    private let cache = Mutex(IdempotencyCache())
-
-    init(_ journal: JournalStore?) { self.journal = journal }
-
-    /// The number of stored keys.
-    var count: Int { journal?.statistics.keys ?? cache.withLock { $0.count } }
-
-    func claim(_ key: String, digest: [UInt8]) async throws(JournalError) -> KeyClaim {
-        if let journal { return try await journal.perform(.claim(key, digest: digest)) }
-        return cache.withLock { $0.claim(key, digest: digest, at: MonotonicClock.now) }
-    }
-
-    /// Stores the response to the request that has claimed a key.
-    ///
-    /// If the journal fails, the claim stays in flight, and after a restart it is interrupted: the
-    /// request is not carried out twice.
-    func finish(_ claim: UInt64, _ response: StoredResponse) async {
-        guard let journal else { return cache.withLock { $0.finish(claim, response) } }
-        _ = try? await journal.perform(.finish(claim, response))
-    }
-
-    /// Releases a claim whose request has done nothing.
-    func release(_ claim: UInt64) async {
-        guard let journal else { return cache.withLock { $0.release(claim) } }
-        _ = try? await journal.perform(.release(claim))
-    }
-}
-
-extension WallClock {
-    /// Milliseconds since 1970-01-01T00:00:00Z.
-    static var milliseconds: Int64 { microseconds / 1_000 }
-}
-
-/// The idempotency keys of a node without a journal, and the response to each.
-///
-/// Its rules are those of the journal.
-struct IdempotencyCache: Sendable {
-    struct Limits: Sendable {
-        /// Keys; above it the oldest finished ones are removed.
-        var keys = 100_000
-        /// Bytes of the responses; above it the oldest are removed with their keys.
-        var answerBytes = 64 * 1024 * 1024
-        /// How long a key is stored.
-        var lifetime: Duration = .seconds(24 * 60 * 60)
-    }
-
-    private struct Entry: Sendable {
-        let key: String
-        let digest: [UInt8]
-        let claimed: Instant
-        var answer: StoredResponse?
-    }
-
-    private let limits: Limits
-    /// The stored keys, by the numbers of their claims, which grow from claim to claim.
-    private var entries: [UInt64: Entry] = [:]
-    private var numbers: [String: UInt64] = [:]
-    /// No stored claim has a lower number.
-    private var oldest: UInt64 = 1
-    private var next: UInt64 = 1
-    private(set) var answerBytes = 0
-
-    init(_ limits: Limits = Limits()) { self.limits = limits }
-
-    var count: Int { entries.count }
-
-    mutating func claim(_ key: String, digest: [UInt8], at now: Instant) -> KeyClaim {
-        removeExpired(now)
-        if let entry = numbers[key].flatMap({ entries[$0] }) {
-            guard entry.digest == digest else { return .otherBody }
-            return entry.answer.map { .finished($0) } ?? .inFlight
-        }
-        if entries.count >= limits.keys { removeFinished(entries.count - limits.keys + 1) }
-        guard entries.count < limits.keys else { return .tooMany(limit: limits.keys) }
-        defer { next += 1 }
-        entries[next] = Entry(key: key, digest: digest, claimed: now)
-        numbers[key] = next
-        return .claimed(number: next)
-    }
-
-    /// Stores the response to the request that has claimed a key, unless the claim was removed.
-    mutating func finish(_ number: UInt64, _ answer: StoredResponse) {
-        guard let entry = entries[number], entry.answer == nil else { return }
-        entries[number]?.answer = answer
-        answerBytes += answer.body.count
-        while answerBytes > limits.answerBytes { removeFinished(1) }
-    }
-
-    /// Releases a claim whose request has done nothing.
-    mutating func release(_ number: UInt64) {
-        if let entry = entries[number], entry.answer == nil { remove(number) }
-    }
-
-    private mutating func removeExpired(_ now: Instant) {
-        while oldest < next {
-            if let entry = entries[oldest] {
-                guard now - entry.claimed >= limits.lifetime else { return }
-                remove(oldest)
-            }
-            oldest += 1
-        }
-    }
-
-    /// Removes the oldest keys that have a response, at most `count`.
-    private mutating func removeFinished(_ count: Int) {
-        var count = count
-        for number in oldest..<next where count > 0 && entries[number]?.answer != nil {
-            remove(number)
-            count -= 1
-        }
-    }
-
-    private mutating func remove(_ number: UInt64) {
-        guard let entry = entries.removeValue(forKey: number) else { return }
-        numbers[entry.key] = nil
-        answerBytes -= entry.answer?.body.count ?? 0
     }
 }

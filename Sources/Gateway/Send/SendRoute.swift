@@ -23,7 +23,7 @@ struct SendRoute: Sendable {
     private func report(_ request: Request) throws(Problem) -> Handling {
         try request.query.allow()
         let id = request.parameters["id"] ?? ""
-        if let message = receipts[id] { return .now(message.report) }
+        if let message = receipts[id] { return .now(message.report(outbox)) }
         // The journal also knows the durable messages that were sent before a restart.
         guard let outbox else { throw .noSuchMessage(id) }
         return .task(.journal()) { () async throws(Problem) in
@@ -37,7 +37,7 @@ struct SendRoute: Sendable {
                 confirm: .delivered,
                 publishesReceipts: true,
                 copies: copies.map { SentCopy($0) }
-            ).report
+            ).report(outbox)
         }
     }
 
@@ -81,7 +81,7 @@ struct SendRoute: Sendable {
                     copies: deliveries.map { .direct($0) }
                 )
                 receipts.add(message)
-                responder.complete { message.answer }
+                responder.complete { message.answer() }
             }
         }
     }
@@ -152,59 +152,80 @@ extension SendRoute {
         guard order.payload.count <= OutboxBatch.payloadLimit else {
             throw .payloadTooLarge(limit: OutboxBatch.payloadLimit)
         }
-        let recipients = order.recipients.durableNames(in: access.roster.soFar.snapshot)
-        let (ttl, wait, timeout) = (message.ttl ?? Outbox.lifetime, message.wait, order.timeout)
-        let (deadline, choice) = (Deadline.journal(after: timeout), message.followedChoice)
-        return try keys.once(request, within: deadline.time) {
-            .task(deadline) { () async throws(Problem) in
-                if let unknown = try await outbox.unknownMembers(among: recipients) {
-                    throw access.roster.problem(withUnknown: unknown)
-                }
-                let sent = SentMessage(
-                    id: MessageID.now(),
-                    confirm: wait ?? .delivered,
-                    publishesReceipts: true,
-                    copies: recipients.map {
-                        .durable(
-                            .waiting,
-                            recipient: $0,
-                            bytes: order.payload.count,
-                            milliseconds: 0
-                        )
-                    }
-                )
-                try await post(sent, order.payload, ttl, following: choice, outbox)
-                guard wait != nil else { return sent.answer }
-                await receipts.wait(for: sent.id, atMost: timeout)
-                return (receipts[sent.id] ?? sent).answer
+        let snapshot = access.roster.soFar.snapshot
+        let recipients = order.recipients.durableNames(in: snapshot)
+        let (id, wait, timeout) = (MessageID.now(), message.wait, order.timeout)
+        let post = OutboxPost(
+            order.payload,
+            topic: message.topic,
+            to: recipients,
+            as: id,
+            ttl: message.ttl ?? Outbox.lifetime,
+            following: message.followedChoice
+        )
+        let sent = SentMessage(
+            id: id,
+            confirm: wait ?? .delivered,
+            publishesReceipts: true,
+            copies: recipients.map {
+                .durable(.waiting, recipient: $0, bytes: post.payload.count, milliseconds: 0)
             }
+        )
+        let unnamed = order.recipients == .everyoneElse ? Set(recipients) : []
+        return try keys.onceInJournal(request, within: .journal(after: timeout)) {
+            key async throws(Problem) in
+            if let unknown = try await outbox.unknownMembers(among: recipients) {
+                throw access.roster.problem(withUnknown: unknown)
+            }
+            let order = DurableOrder(posts: [post], unnamed: unnamed, key: key) { refused in
+                sent.failing(refused).answer(outbox)
+            }
+            let stored = try await self.post(order, as: sent, to: outbox)
+            guard wait != nil else { return stored.response }
+            await receipts.wait(for: id, atMost: timeout)
+            return await outbox.conclude(
+                order,
+                with: receipts[id]?.answer(outbox) ?? stored.response
+            )
         }
     }
 
     /// Puts a message into the outbox; throws if there is no room.
     private func post(
-        _ message: SentMessage,
-        _ payload: [UInt8],
-        _ ttl: Duration,
-        following choice: String?,
-        _ outbox: Outbox
-    ) async throws(Problem) {
+        _ order: DurableOrder,
+        as message: SentMessage,
+        to outbox: Outbox
+    ) async throws(Problem) -> Outbox.Stored {
         // Added before it is posted, so that no delivery can come before it.
         receipts.add(message)
         do throws(Problem) {
-            let recipients = message.copies.map(\.recipient)
-            let answer = try await Problem.fromJournal { () async throws(JournalError) in
-                try await outbox.post(
-                    OutboxPost(payload, to: recipients, as: message.id, ttl: ttl, following: choice)
-                )
+            let stored = try await outbox.post(order)
+            for (index, copy) in message.failing(stored.refused).copies.enumerated()
+            where copy.status == .failed {
+                receipts.update(message.id, index, copy)
             }
-            if case .full(let messages, let bytes) = answer {
-                throw .outboxFull(messages: messages, bytes: bytes)
-            }
+            return stored
         } catch {
             receipts.remove(message.id)
             throw error
         }
+    }
+}
+
+extension SentMessage {
+    /// The same durable message, with failed copies for the members that the outbox has refused.
+    fileprivate func failing(_ refused: Set<String>) -> SentMessage {
+        var message = self
+        for (index, copy) in copies.enumerated() where refused.contains(copy.recipient) {
+            let bytes = copy.body.bytes
+            message.copies[index] = .durable(
+                .refused,
+                recipient: copy.recipient,
+                bytes: bytes,
+                milliseconds: 0
+            )
+        }
+        return message
     }
 }
 

@@ -35,17 +35,19 @@ struct SentMessage: Equatable, Sendable {
     }
 
     /// The response to `POST /send`: 202 while a copy is pending, 502 when all have failed.
-    var answer: Response {
+    ///
+    /// `outbox` says why durable copies wait.
+    func answer(_ outbox: Outbox? = nil) -> Response {
         guard copies.isEmpty || count(.failed) < copies.count else {
             return Problem.deliveryFailed(id: id, copies: copies).response
         }
-        return response(pending == 0 ? .ok : .accepted)
+        return response(pending == 0 ? .ok : .accepted, outbox)
     }
 
     /// The response to `GET /send/{id}`.
-    var report: Response { response(.ok) }
+    func report(_ outbox: Outbox?) -> Response { response(.ok, outbox) }
 
-    private func response(_ status: HTTPStatus) -> Response {
+    private func response(_ status: HTTPStatus, _ outbox: Outbox?) -> Response {
         let delivered = count(.delivered)
         let body = SendResultBody(
             id: id,
@@ -53,7 +55,7 @@ struct SentMessage: Equatable, Sendable {
             delivered: delivered,
             failed: count(.failed),
             pending: pending,
-            results: copies.map(\.body)
+            results: copies.map { $0.body(in: outbox) }
         )
         return Response(status, json: body, capacity: 64 + 112 * copies.count)
     }
@@ -86,7 +88,7 @@ enum SentCopy: Equatable, Sendable {
         case .durable(.waiting, _, _, _): .queued
         case .durable(.sent, _, _, _): .sent
         case .durable(.delivered, _, _, _): .delivered
-        case .durable(.expired, _, _, _), .durable(.failed, _, _, _): .failed
+        case .durable: .failed
         }
     }
 
@@ -118,6 +120,13 @@ enum SentCopy: Equatable, Sendable {
         case .durable(.expired, _, _, _):
             ("expired", "the time for this message ended before the member received it")
         case .durable(.failed, _, _, _): ("given-up", "the message was abandoned")
+        case .durable(.cancelled, _, _, _):
+            ("given-up", "the message was cancelled before the member had confirmed it")
+        case .durable(.refused, _, _, _):
+            (
+                "overloaded",
+                "the member is away, and the outbox has no room for more of its messages"
+            )
         case .durable: nil
         }
     }
@@ -126,6 +135,15 @@ enum SentCopy: Equatable, Sendable {
     var hasNotArrived: Bool {
         guard case .direct(let delivery) = self else { return false }
         return delivery.hasNotArrived
+    }
+
+    /// The body, with the reason if the copy waits in the outbox.
+    func body(in outbox: Outbox?) -> RecipientResultBody {
+        var body = body
+        if case .durable(.waiting, let recipient, _, _) = self {
+            body.reason = outbox?.reason(for: recipient).rawValue
+        }
+        return body
     }
 
     var body: RecipientResultBody {

@@ -169,7 +169,7 @@ final class BackupFile {
         for suffix in ["", "-journal"] { unlink(directory + name + suffix) }
     }
 
-    private static func freeBytes(in directory: String) -> Int {
+    static func freeBytes(in directory: String) -> Int {
         var status = statvfs()
         guard statvfs(directory, &status) == 0 else { return .max }
         return Int(clamping: UInt64(status.f_bavail) &* UInt64(status.f_frsize))

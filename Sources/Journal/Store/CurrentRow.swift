@@ -38,7 +38,8 @@ struct CurrentRow {
 
     private func kind(_ column: Int) -> Int32 { sqlite3_column_type(statement, Int32(column)) }
 
-    private func blob(_ column: Int) throws(StorageFailure) -> UnsafeBufferPointer<UInt8> {
+    /// The bytes are valid as long as the row.
+    func blob(_ column: Int) throws(StorageFailure) -> UnsafeBufferPointer<UInt8> {
         guard kind(column) == SQLITE_BLOB else { throw .wrongKind(in: column) }
         let address = sqlite3_column_blob(statement, Int32(column))
         let count = Int(sqlite3_column_bytes(statement, Int32(column)))

@@ -68,7 +68,7 @@ extension [UInt64] {
     /// The same numbers in their order, with consecutive ones joined, for one statement each.
     ///
     /// No run crosses 2^63, where SQLite's signed integers begin again.
-    var runs: [ClosedRange<UInt64>] {
+    package var runs: [ClosedRange<UInt64>] {
         var runs: [ClosedRange<UInt64>] = []
         for number in self {
             if let last = runs.last, last.upperBound < Int64.max, last.upperBound + 1 == number {

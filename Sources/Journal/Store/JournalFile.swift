@@ -99,8 +99,8 @@ struct JournalFile: ~Copyable {
         try connection.begin(writing: true)
         try Schema.migrate(connection, from: version, fresh: fresh)
         var state = try JournalState(connection)
+        let closedAt = state.clock.time
         try open(&state.clock, connection, at: now)
-        if isCopy { state.continueCopy(at: fresh.inboxNext) }
         let run = try connection.number("run") ?? 1
         try connection.setNumber("run", to: run + 1)
         var journal = JournalTransaction(
@@ -109,6 +109,8 @@ struct JournalFile: ~Copyable {
             run: run,
             state: state
         )
+        if isCopy { try journal.continueCopy(at: fresh.inboxNext) }
+        try journal.excuseReaders(for: journal.now - closedAt)
         try journal.renewIdentity(from: state.outboxNext, random: fresh.identity)
         try journal.state.save(connection)
         try connection.commit()
@@ -162,10 +164,24 @@ struct JournalFile: ~Copyable {
         ] {
             _ = try connection.rows("PRAGMA \(pragma)")
         }
-        // Checks the structure of the pages, not the content of rows; this takes a fraction of a
-        // second for a full inbox.
-        if let row = try connection.row("PRAGMA quick_check(1)"), try row.text(0) != "ok" {
-            throw .malformed(try row.text(0))
+        try check(connection)
+    }
+
+    /// Pages of a database that is checked whole at the start.
+    private static let checkedPages: Int = 64 << 10
+
+    /// Checks the structure of the pages, not the content of rows.
+    ///
+    /// In a large file it leaves out the messages, or a backlog would delay the start by as long as
+    /// the disk takes to read it. Damage there is found when the page is read.
+    private static func check(_ connection: Connection) throws(StorageFailure) {
+        var subjects = ["1"]
+        if try connection.row("PRAGMA page_count")?.count(0) ?? 0 > checkedPages {
+            subjects = ["state", "stream", "consumer", "lease", "member", "number"]
+        }
+        for subject in subjects {
+            let result = try connection.row("PRAGMA quick_check(\(subject))")?.text(0) ?? "ok"
+            guard result == "ok" else { throw .malformed(result) }
         }
     }
 
@@ -194,9 +210,14 @@ struct JournalFile: ~Copyable {
     }
 
     /// The size of the write-ahead log in bytes.
-    var logBytes: Int {
+    var logBytes: Int { Self.size(of: path + "-wal") }
+
+    /// The size of the database, with its free pages.
+    var bytes: Int { Self.size(of: path) }
+
+    private static func size(of path: String) -> Int {
         var status = stat()
-        return stat(path + "-wal", &status) == 0 ? Int(status.st_size) : 0
+        return stat(path, &status) == 0 ? Int(status.st_size) : 0
     }
 
     /// The files that lie at the paths of the database and its log now.

@@ -291,6 +291,10 @@ struct StoredRow: Equatable {
         values[column] == .null ? nil : try name(column)
     }
 
+    func optionalInteger(_ column: Int) throws(StorageFailure) -> Int64? {
+        values[column] == .null ? nil : try integer(column)
+    }
+
     func optionalNumber(_ column: Int) throws(StorageFailure) -> UInt64? {
         values[column] == .null ? nil : try number(column)
     }
@@ -314,6 +318,10 @@ enum StoredValue: Equatable {
     case text(String)
 
     static func number(_ number: UInt64) -> StoredValue { .integer(Int64(bitPattern: number)) }
+    static func number(_ number: UInt64?) -> StoredValue { number.map { .number($0) } ?? .null }
+
+    static func time(_ value: Int64?) -> StoredValue { value.map { .integer($0) } ?? .null }
+
     static func count(_ number: Int) -> StoredValue { .integer(Int64(number)) }
     static func name(_ name: String) -> StoredValue { .bytes(Array(name.utf8)) }
     static func name(_ name: String?) -> StoredValue { name.map { .name($0) } ?? .null }

@@ -118,6 +118,59 @@ enum Schema {
             versions BLOB NOT NULL, cause BLOB
         ) STRICT, WITHOUT ROWID;
         """,
+        // Keeps what is owed, with topics, in segments and in ranges of leases. Each earlier message
+        // is a segment, and each earlier lease a range; the first transactions review their holds.
+        """
+        ALTER TABLE inbox ADD COLUMN count INTEGER NOT NULL DEFAULT 1;
+        CREATE TABLE segment (
+            last INTEGER PRIMARY KEY, first INTEGER NOT NULL, size INTEGER NOT NULL, topic BLOB,
+            durable INTEGER NOT NULL, unread INTEGER NOT NULL, hold INTEGER NOT NULL
+        ) STRICT;
+        INSERT INTO segment SELECT sequence, sequence, size, NULL, 0, 0, 0 FROM inbox;
+        CREATE INDEX segment_hold ON segment (hold);
+        CREATE INDEX segment_topic ON segment (topic) WHERE topic IS NOT NULL;
+        CREATE TABLE unread (
+            topic BLOB PRIMARY KEY, messages INTEGER NOT NULL, since INTEGER NOT NULL,
+            reached INTEGER NOT NULL
+        ) STRICT, WITHOUT ROWID;
+        CREATE INDEX unread_since ON unread (since);
+        CREATE TABLE deletion (bucket INTEGER PRIMARY KEY, last INTEGER NOT NULL) STRICT;
+        ALTER TABLE state ADD COLUMN durable_messages INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN durable_bytes INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN owed_messages INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN owed_bytes INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN unread INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN unread_lost INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN unread_lost_at INTEGER;
+        ALTER TABLE state ADD COLUMN former_lost INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN fetched_messages INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN fetched_bytes INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE state ADD COLUMN next_place INTEGER NOT NULL DEFAULT 1;
+        ALTER TABLE state ADD COLUMN review_from INTEGER DEFAULT 0;
+        ALTER TABLE consumer ADD COLUMN topics BLOB NOT NULL DEFAULT x'';
+        ALTER TABLE consumer ADD COLUMN waiting INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE consumer ADD COLUMN lost INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE consumer ADD COLUMN untold INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE consumer ADD COLUMN lost_at INTEGER;
+        ALTER TABLE consumer ADD COLUMN idle_since INTEGER NOT NULL DEFAULT 0;
+        UPDATE consumer SET
+            waiting = (SELECT count(*) FROM segment WHERE last >= next),
+            (untold, idle_since) =
+                (SELECT max(0, inbox_received - inbox_messages - messages), time FROM state);
+        UPDATE consumer SET lost = untold, lost_at = idle_since WHERE untold > 0;
+        ALTER TABLE consumer DROP COLUMN messages;
+        ALTER TABLE lease ADD COLUMN first INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE lease ADD COLUMN pings INTEGER NOT NULL DEFAULT 0;
+        UPDATE lease SET first = sequence, pings = sequence IN (SELECT sequence FROM ping);
+        ALTER TABLE dead_letter ADD COLUMN topic BLOB;
+        ALTER TABLE outbox ADD COLUMN topic BLOB;
+        ALTER TABLE outbox ADD COLUMN posted INTEGER;
+        CREATE TABLE recipient (
+            name BLOB PRIMARY KEY, messages INTEGER NOT NULL, bytes INTEGER NOT NULL
+        ) STRICT, WITHOUT ROWID;
+        INSERT INTO recipient
+            SELECT recipient, count(*), sum(size) FROM outbox WHERE fate = 0 GROUP BY recipient;
+        """,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.
@@ -133,116 +186,5 @@ enum Schema {
         if version == 0 { try fresh.save(connection) }
         try connection.runAll("PRAGMA application_id = \(applicationID)")
         try connection.runAll("PRAGMA user_version = \(steps.count)")
-    }
-}
-
-/// The journal's identity, clock and counters: the only row of the table `state`.
-///
-/// Operations change it; the writer saves it at the end of each writing transaction.
-struct JournalState: Equatable, Sendable {
-    /// The identity under which messages are posted to the outbox now (`OutboxIdentity`).
-    var identity: UInt64
-    var clock: JournalClock
-    /// The number of the first message that this inbox ever had or will have.
-    var inboxFirst: UInt64
-    /// The number of the next message of the inbox.
-    var inboxNext: UInt64
-    var messages: InboxRoom
-    var pings = InboxRoom()
-    /// The number of the next message of the outbox.
-    var outboxNext: UInt64 = 1
-    var outboxMessages = 0
-    var outboxBytes = 0
-    var outboxFates = 0
-    /// The number of the next idempotency key.
-    var keyNext: UInt64 = 1
-    var keys = 0
-    var answerBytes = 0
-    /// The number of the next dead letter.
-    var deadLetterNext: UInt64 = 1
-    var deadLetters = 0
-    var deadLetterBytes = 0
-    var streams = 0
-    var members = 0
-
-    /// Creates the state of an empty journal.
-    init(identity: UInt64, firstSequence: UInt64, wall: Int64) {
-        self.identity = identity
-        clock = JournalClock(time: wall, wall: wall)
-        // SQLite's integers are signed.
-        inboxFirst = min(max(1, firstSequence), UInt64(Int64.max) / 2)
-        inboxNext = inboxFirst
-        messages = InboxRoom(after: inboxFirst - 1)
-    }
-
-    /// The number of the oldest stored message, with or without pings; of the next message if there
-    /// is none.
-    func oldest(pings withPings: Bool = true) -> UInt64 {
-        min(messages.first ?? inboxNext, withPings ? pings.first ?? inboxNext : inboxNext)
-    }
-
-    /// Skips the numbers that the inbox has given since this journal was copied, all below `next`.
-    ///
-    /// Otherwise its readers would take new messages for those that they have read.
-    mutating func continueCopy(at next: UInt64) {
-        guard inboxNext < next else { return }
-        inboxNext = next
-        messages.skip(to: next - 1)
-    }
-}
-
-extension JournalState {
-    private static let columns = """
-        identity, time, wall, inbox_first, inbox_next, \
-        outbox_next, outbox_messages, outbox_bytes, outbox_fates, key_next, keys, answer_bytes, \
-        dead_letter_next, dead_letters, dead_letter_bytes, streams, members, \
-        \(InboxRoom.columns("inbox")), \(InboxRoom.columns("ping"))
-        """
-
-    private static let replacement: String = {
-        let marks = columns.split(separator: ",").map { _ in "?" }.joined(separator: ", ")
-        return "INSERT OR REPLACE INTO state (id, \(columns)) VALUES (1, \(marks))"
-    }()
-
-    /// Reads the state from the database.
-    init(_ connection: Connection) throws(StorageFailure) {
-        guard let row = try connection.row("SELECT \(Self.columns) FROM state WHERE id = 1") else {
-            throw .malformed("the table state has no row")
-        }
-        self.init(
-            identity: try row.number(0),
-            firstSequence: try row.number(3),
-            wall: try row.integer(2)
-        )
-        clock = JournalClock(time: try row.integer(1), wall: try row.integer(2))
-        inboxNext = try row.number(4)
-        outboxNext = try row.number(5)
-        outboxMessages = try row.count(6)
-        outboxBytes = try row.count(7)
-        outboxFates = try row.count(8)
-        keyNext = try row.number(9)
-        keys = try row.count(10)
-        answerBytes = try row.count(11)
-        deadLetterNext = try row.number(12)
-        deadLetters = try row.count(13)
-        deadLetterBytes = try row.count(14)
-        streams = try row.count(15)
-        members = try row.count(16)
-        messages = try InboxRoom(row, from: 17)
-        pings = try InboxRoom(row, from: 23)
-    }
-
-    func save(_ connection: Connection) throws(StorageFailure) {
-        try connection.run(
-            Self.replacement,
-            [
-                .number(identity), .integer(clock.time), .integer(clock.wall),
-                .number(inboxFirst), .number(inboxNext), .number(outboxNext),
-                .count(outboxMessages),
-                .count(outboxBytes), .count(outboxFates), .number(keyNext), .count(keys),
-                .count(answerBytes), .number(deadLetterNext), .count(deadLetters),
-                .count(deadLetterBytes), .count(streams), .count(members),
-            ] + messages.values + pings.values
-        )
     }
 }

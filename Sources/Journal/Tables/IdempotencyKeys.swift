@@ -7,27 +7,48 @@ extension JournalOperation {
     /// Claims an idempotency key for a request; `digest` is the SHA-256 of the request's body.
     package static func claim(_ key: String, digest: [UInt8]) -> Self where Answer == KeyClaim {
         .writing(bytes: key.utf8.count + digest.count) { journal throws(StorageFailure) in
-            try journal.deleteOldKeys()
-            if let claim = try journal.existingClaim(key, digest) { return claim }
-            let limit = journal.limits.keys
-            if journal.state.keys >= limit {
-                try journal.deleteFinishedKeys(journal.state.keys - limit + 1)
-                guard journal.state.keys < limit else { return .tooMany(limit: limit) }
-            }
-            let number = journal.state.keyNext
-            try journal.connection.run(
-                """
-                INSERT INTO idempotency (name, number, digest, claimed, run, size)
-                VALUES (?, ?, ?, ?, ?, 0)
-                """,
-                [
-                    .name(key), .number(number), .bytes(digest), .integer(journal.now),
-                    .number(journal.run),
-                ]
+            try journal.claim(key, digest)
+        }
+    }
+
+    /// Returns what a claim of a key would find, and the key's response; `nil` for a new key.
+    package static func lookUp(_ key: String, digest: [UInt8]) -> Self
+    where Answer == (claim: KeyClaim, response: StoredResponse?)? {
+        .reading { journal throws(StorageFailure) in try journal.existingClaim(key, digest) }
+    }
+
+    /// Stores a new key with its response in the transaction of this operation.
+    ///
+    /// So after a crash the key is there if, and only if, the operation is. The caller must make
+    /// sure that the key is new. If `response` returns `nil`, the key is not stored.
+    package func storing(
+        key: String,
+        digest: [UInt8],
+        _ response: @escaping @Sendable (Answer) -> StoredResponse?
+    ) -> Self {
+        .writing(bytes: bytes + key.utf8.count) { journal throws(StorageFailure) in
+            let answer = try body(&journal)
+            guard let response = response(answer) else { return answer }
+            try journal.finish(try journal.add(key, digest), response)
+            return answer
+        }
+    }
+
+    /// Replaces the stored response of a key with a later one of the same request.
+    package static func replaceResponse(of key: String, with response: StoredResponse) -> Self
+    where Answer == Void {
+        .writing(bytes: response.body.count) { journal throws(StorageFailure) in
+            let row = try journal.connection.row(
+                "SELECT number, size FROM idempotency WHERE name = ?",
+                [.name(key)]
             )
-            journal.state.keyNext += 1
-            journal.state.keys += 1
-            return .claimed(number: number)
+            guard let row else { return }
+            try journal.connection.run(
+                "UPDATE idempotency SET answer = NULL WHERE name = ?",
+                [.name(key)]
+            )
+            journal.state.answerBytes -= try row.count(1)
+            try journal.finish(try row.number(0), response)
         }
     }
 
@@ -37,24 +58,7 @@ extension JournalOperation {
     package static func finish(_ claim: UInt64, _ response: StoredResponse) -> Self
     where Answer == Bool {
         .writing(bytes: response.body.count) { journal throws(StorageFailure) in
-            try journal.connection.run(
-                """
-                UPDATE idempotency SET status = ?, size = ?, type = ?, answer = ?
-                WHERE number = ? AND answer IS NULL
-                """,
-                [
-                    .count(response.status), .count(response.body.count), .name(response.type),
-                    .bytes(response.body), .number(claim),
-                ]
-            )
-            guard journal.connection.changes == 1 else { return false }
-            journal.state.answerBytes += response.body.count
-            while journal.state.answerBytes > journal.limits.answerBytes {
-                let before = journal.state.keys
-                try journal.deleteFinishedKeys(1)
-                guard journal.state.keys < before else { break }
-            }
-            return true
+            try journal.finish(claim, response)
         }
     }
 
@@ -74,22 +78,88 @@ extension JournalOperation {
 }
 
 extension JournalTransaction {
+    fileprivate mutating func claim(_ key: String, _ digest: [UInt8]) throws(StorageFailure)
+        -> KeyClaim
+    {
+        try deleteOldKeys()
+        if let existing = try existingClaim(key, digest) { return existing.claim }
+        try makeRoomForKey()
+        guard state.keys < limits.keys else { return .tooMany(limit: limits.keys) }
+        return .claimed(number: try add(key, digest))
+    }
+
+    private mutating func makeRoomForKey() throws(StorageFailure) {
+        try deleteOldKeys()
+        if state.keys >= limits.keys { try deleteFinishedKeys(state.keys - limits.keys + 1) }
+    }
+
+    /// Adds a key without a response, in place of an old one of that name; returns its number.
+    fileprivate mutating func add(_ key: String, _ digest: [UInt8]) throws(StorageFailure) -> UInt64
+    {
+        try deleteKeys(
+            connection.rows("SELECT number, size FROM idempotency WHERE name = ?", [.name(key)])
+        )
+        try makeRoomForKey()
+        try connection.run(
+            """
+            INSERT INTO idempotency (name, number, digest, claimed, run, size)
+            VALUES (?, ?, ?, ?, ?, 0)
+            """,
+            [.name(key), .number(state.keyNext), .bytes(digest), .integer(now), .number(run)]
+        )
+        state.keyNext += 1
+        state.keys += 1
+        return state.keyNext - 1
+    }
+
+    @discardableResult
+    fileprivate mutating func finish(_ claim: UInt64, _ response: StoredResponse)
+        throws(StorageFailure) -> Bool
+    {
+        try connection.run(
+            """
+            UPDATE idempotency SET status = ?, size = ?, type = ?, answer = ?
+            WHERE number = ? AND answer IS NULL
+            """,
+            [
+                .count(response.status), .count(response.body.count), .name(response.type),
+                .bytes(response.body), .number(claim),
+            ]
+        )
+        guard connection.changes == 1 else { return false }
+        state.answerBytes += response.body.count
+        while state.answerBytes > limits.answerBytes {
+            let before = state.keys
+            try deleteFinishedKeys(1)
+            guard state.keys < before else { break }
+        }
+        return true
+    }
+
     fileprivate func existingClaim(
         _ key: String,
         _ digest: [UInt8]
-    ) throws(StorageFailure) -> KeyClaim? {
+    ) throws(StorageFailure) -> (claim: KeyClaim, response: StoredResponse?)? {
         let row = try connection.row(
-            "SELECT digest, run, status, answer, type FROM idempotency WHERE name = ?",
-            [.name(key)]
+            """
+            SELECT digest, run, status, answer, type FROM idempotency
+            WHERE name = ? AND claimed > ?
+            """,
+            [.name(key), .integer(oldKeysEnd)]
         )
         guard let row else { return nil }
-        guard try row.bytes(0) == digest else { return .otherBody }
+        var response: StoredResponse?
         if let body = try row.optionalBytes(3) {
             let type = try row.optionalName(4) ?? ""
-            return .finished(StoredResponse(status: try row.count(2), type: type, body: body))
+            response = StoredResponse(status: try row.count(2), type: type, body: body)
         }
-        return try row.number(1) == run ? .inFlight : .interrupted
+        guard try row.bytes(0) == digest else { return (.otherBody, response) }
+        if let response { return (.finished(response), response) }
+        return (try row.number(1) == run ? .inFlight : .interrupted, nil)
     }
+
+    /// Keys that were claimed at this time or before are too old.
+    private var oldKeysEnd: Int64 { now - limits.keyLifetime.components.seconds * 1_000 }
 
     /// Keys that one claim deletes because of their age.
     private static let oldAtOnce = 1_000
@@ -99,7 +169,7 @@ extension JournalTransaction {
     /// This also deletes claims that are still in progress: after that time no client waits for
     /// them. Numbers grow with the journal's time, so the oldest keys have the lowest.
     fileprivate mutating func deleteOldKeys() throws(StorageFailure) {
-        let end = now - limits.keyLifetime.components.seconds * 1_000
+        let end = oldKeysEnd
         var old: [StoredRow] = []
         try connection.each("SELECT number, size, claimed FROM idempotency ORDER BY number") {
             row throws(StorageFailure) in

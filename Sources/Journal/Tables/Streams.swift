@@ -81,6 +81,15 @@ struct StreamCursor {
         return true
     }
 
+    /// Whether this or a later message of the stream was received before.
+    func hasHad(_ position: StreamPosition, in journal: JournalTransaction)
+        throws(StorageFailure) -> Bool
+    {
+        let isLatest = latest?.isOfSameStream(as: position) == true
+        let highest = try isLatest ? latest?.sequence : journal.highest(in: position)
+        return highest.map { $0 >= position.sequence } ?? false
+    }
+
     /// Stores the last position; call it before the operation ends.
     mutating func save(in journal: inout JournalTransaction) throws(StorageFailure) {
         guard !isSaved, let latest else { return }
@@ -90,6 +99,14 @@ struct StreamCursor {
 }
 
 extension JournalTransaction {
+    /// The highest number that is stored of a position's stream.
+    fileprivate func highest(in position: StreamPosition) throws(StorageFailure) -> UInt64? {
+        try connection.row(
+            "SELECT highest FROM stream WHERE peer = ? AND stream = ?",
+            [.name(position.peer), .bytes(position.stream.bytes)]
+        )?.number(0)
+    }
+
     /// Stores the position of a message that has just come.
     ///
     /// - Returns: false, and nothing is stored, if this or a later message of the stream was
@@ -98,12 +115,8 @@ extension JournalTransaction {
         to position: StreamPosition
     ) throws(StorageFailure) -> Bool {
         let key: [StoredValue] = [.name(position.peer), .bytes(position.stream.bytes)]
-        let row = try connection.row(
-            "SELECT highest FROM stream WHERE peer = ? AND stream = ?",
-            key
-        )
-        if let row {
-            guard try row.number(0) < position.sequence else { return false }
+        if let highest = try highest(in: position) {
+            guard highest < position.sequence else { return false }
             try connection.run(
                 "UPDATE stream SET highest = ?, heard = ? WHERE peer = ? AND stream = ?",
                 [.number(position.sequence), .integer(now)] + key

@@ -228,3 +228,14 @@ struct MessageCounts {
         }
     }
 }
+
+/// Counts the gateway's durable messages, which travel as calls, among the messages of lanes.
+extension Node {
+    package func countDurable(sent copies: Int, bytes: Int) {
+        post { $0.sender.count(sent: copies, bytes: bytes, by: .lane) }
+    }
+
+    package func countDurable(received messages: Int) {
+        post { $0.counters[.laneMessagesReceived] += UInt64(messages) }
+    }
+}

@@ -55,9 +55,17 @@ struct Configuration: Sendable {
     var dnsAddress: AddressText?
     var dnsDomain: String = "pingd"
 
-    /// How many messages are kept for `GET /messages`, and how many bytes they may have together.
-    var inboxMessages = 10_000
-    var inboxBytes = 64 * 1024 * 1024
+    /// The limits that the operator has set; they hold for the messages that are owed too.
+    private var inboxLimit: (messages: Int?, bytes: Int?) = (nil, nil)
+    var inboxMessages: Int {
+        get { inboxLimit.messages ?? JournalLimits().recent.messages }
+        set { inboxLimit.messages = newValue }
+    }
+    var inboxBytes: Int {
+        get { inboxLimit.bytes ?? JournalLimits().recent.bytes }
+        set { inboxLimit.bytes = newValue }
+    }
+    var readerTimeout: Duration = JournalLimits().readerTimeout
     /// The directory of the journal; without it no message outlives the process.
     var dataDirectory: String?
     var deliveryAttempts = 5
@@ -256,10 +264,13 @@ extension Configuration {
 
     var journalLimits: JournalLimits {
         var limits = JournalLimits()
-        limits.inboxMessages = inboxMessages
-        limits.inboxBytes = inboxBytes
-        // Twice the inbox leaves room for the other tables, and for deleted pages.
-        limits.fileBytes = max(limits.fileBytes, 2 * inboxBytes)
+        limits.recent = Amount(messages: inboxMessages, bytes: inboxBytes)
+        limits.inboxMessages = inboxLimit.messages ?? limits.inboxMessages
+        limits.inboxBytes = inboxLimit.bytes ?? limits.inboxBytes
+        limits.fitsInboxToDisk = inboxLimit.bytes == nil
+        // Twice their limits leave room for the other tables, and for deleted pages.
+        limits.fileBytes = max(limits.fileBytes, 2 * (limits.inboxBytes + limits.outbox.bytes))
+        limits.readerTimeout = readerTimeout
         limits.deliveryAttempts = deliveryAttempts
         return limits
     }

@@ -214,10 +214,14 @@ enum MessageSettings: SettingGroup {
             .help("Do not answer the demo's pings."),
         Setting("inbox-messages", \.inboxMessages, .number(1...1_000_000))
             .help(
-                "Messages that GET /messages keeps; the oldest are removed first. (default: 10000)"
+                "Messages that GET /messages keeps; the oldest are removed first. (default: 10000, "
+                    + "and with --data-dir also those that wait for a reader)"
             ),
         Setting("inbox-bytes", \.inboxBytes, .size(1_024...64 << 30))
-            .help("Bytes of all those messages together. (default: 67108864)"),
+            .help(
+                "Bytes of all those messages together. (default: 67108864, and with --data-dir "
+                    + "1GiB with those that wait for a reader)"
+            ),
     ]
 
     /// A cluster that is pinged more often has time for nothing else.
@@ -246,6 +250,15 @@ enum JournalSettings: SettingGroup {
                 "Directory for what survives a restart: received messages and their "
                     + "consumers, durable messages, idempotency keys, known members."
             ),
+        Setting(
+            "reader-timeout",
+            \.readerTimeout,
+            .time(.seconds(1) ... .seconds(365 * 86_400), "time")
+        )
+        .help(
+            "How long a full inbox waits for a consumer or reader that is away. Then it deletes "
+                + "their oldest messages, to make room for durable ones. (default: 24h)"
+        ),
         Setting("delivery-attempts", \.deliveryAttempts, .number(1...1_000))
             .help(
                 "How often a consumer gets a message before it becomes a dead letter. (default: 5)"

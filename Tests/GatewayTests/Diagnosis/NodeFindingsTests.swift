@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import Journal
 @testable import Memberlist
 
 /// What a node finds out about itself.
@@ -60,15 +61,61 @@ import Testing
         ),
         ("journal-failing", { $0.stored = .init(trouble: "the disk is full") }),
         ("dead-letters", { $0.stored = .init(deadLetters: 1) }),
-        ("consumer-behind", { $0.stored = .init(behind: [("billing", 90_000)]) }),
+        ("consumer-behind", { $0.stored = .init(consumers: [consumer(idle: 3_600)]) }),
         (
-            "outbox-filling",
+            "consumer-behind",
             {
-                $0.stored = .init()
-                $0.queues.values["outbox-messages"] = 60_000
+                $0.stored = .init(
+                    consumers: [consumer()],
+                    backlog: Amount(messages: 9, bytes: 900 << 20)
+                )
             }
         ),
+        ("messages-lost", { $0.stored = .init(consumers: [consumer(sinceLoss: 3_599)]) }),
+        ("messages-unread", { $0.stored = .init(unread: unread(idle: 3_600)) }),
+        ("inbox-full", { ($0.stored, $0.queues.values["inbox-full"]) = (.init(), 1) }),
+        (
+            "messages-expired",
+            { ($0.stored, $0.growth.counts.values["outbox-expired"]) = (.init(), 1) }
+        ),
+        ("outbox-filling", { $0.stored = .init(outbox: [(recipient(60_000), .memberAway)]) }),
+        ("outbox-blocked", { $0.stored = .init(outbox: [(recipient(1), .inboxFull)]) }),
     ]
+
+    private static func consumer(idle: Int = 0, sinceLoss: Int? = nil) -> ConsumerStatus {
+        ConsumerStatus(
+            name: "billing",
+            next: 1,
+            leased: 0,
+            behind: 9,
+            lost: sinceLoss == nil ? 0 : 5,
+            sinceLoss: sinceLoss.map { .seconds($0) },
+            idle: .seconds(idle)
+        )
+    }
+
+    private static func unread(idle: Int) -> UnreadMessages {
+        var unread = UnreadMessages()
+        unread.topics = [.init(name: "mail", messages: 9, idle: .seconds(idle))]
+        return unread
+    }
+
+    private static func recipient(_ messages: Int) -> OutboxRecipient {
+        let held = Amount(messages: messages, bytes: 99)
+        return OutboxRecipient(name: "web2", held: held, age: .zero, timeLeft: .seconds(60))
+    }
+
+    @Test func `a backlog that moves, and a loss of long ago, are no finding`() {
+        let codes = Self.codes {
+            $0.stored = .init(
+                consumers: [Self.consumer(idle: 3_599, sinceLoss: 3_600)],
+                backlog: Amount(messages: 9, bytes: 500 << 20),
+                unread: Self.unread(idle: 3_599),
+                outbox: [(Self.recipient(40_000), .sending)]
+            )
+        }
+        #expect(codes.isEmpty)
+    }
 
     @Test(arguments: troubles.indices)
     func `what is full, failing or slow is one finding`(index: Int) {
@@ -85,7 +132,7 @@ import Testing
                 "copies-lane-timed-out": 20, "dropped-unawaited-acks": 900,
             ]
             (node.openDescriptors, node.maximumDescriptors) = (500, 1_024)
-            node.stored = .init(behind: [("billing", 50_000)])
+            node.stored = .init(consumers: [Self.consumer()])
         }
         #expect(codes == [])
     }

@@ -2,35 +2,38 @@
 
 /// Durable messages that wait for their recipients.
 ///
-/// `POST /send` posts them, and `Gateway/Outbox/Outbox` delivers them.
+/// `POST /send` posts them, and `Gateway/Outbox/OutboxDelivery` delivers them.
 extension JournalOperation {
-    /// Stores a message for each of its recipients until it is delivered or `ttl` is over; all
-    /// copies or none.
-    package static func post(
-        _ payload: [UInt8],
-        to recipients: [String],
-        as message: String,
-        ttl: Duration
-    ) -> Self where Answer == OutboxAnswer {
-        post([OutboxPost(payload, to: recipients, as: message, ttl: ttl)])
-    }
-
-    /// Stores several messages in their order, all of them or none.
-    package static func post(_ posts: [OutboxPost]) -> Self where Answer == OutboxAnswer {
-        let copies = posts.reduce(0) { $0 + $1.recipients.count }
-        let bytes = posts.reduce(0) { sum, post in
-            post.recipients.reduce(sum) { $0 + post.size(for: $1) }
-        }
+    /// Stores messages in their order, with a copy for each recipient, until they are delivered or
+    /// their time is over; all of them or none.
+    ///
+    /// - `dispensable`: recipients whose copies fail if their share of the outbox is full. For any
+    ///   other recipient, that refuses all messages.
+    package static func post(_ posts: [OutboxPost], dispensable: Set<String> = []) -> Self
+    where Answer == OutboxAnswer {
+        let amounts = OutboxPost.amounts(of: posts).map { (name: $0.text, amount: $1) }
+            .sorted { $0.name < $1.name }
+        let bytes = amounts.reduce(0) { $0 + $1.amount.bytes }
         return .writing(bytes: bytes) { journal throws(StorageFailure) in
-            let state = journal.state
-            guard state.outboxMessages + copies <= journal.limits.outboxMessages,
-                state.outboxBytes + bytes <= journal.limits.outboxBytes
-            else { return .full(messages: state.outboxMessages, bytes: state.outboxBytes) }
-            try journal.insert(posts)
-            journal.state.outboxNext += UInt64(copies)
-            journal.state.outboxMessages += copies
-            journal.state.outboxBytes += bytes
-            return .waiting(numbers: Array(state.outboxNext..<journal.state.outboxNext))
+            let all = journal.state.outbox
+            let share = journal.limits.outboxShare(whileHolding: all)
+            var (refused, total): (Set<String>, Amount) = ([], all)
+            for (name, amount) in amounts {
+                let held = try journal.held(for: name)
+                if !(held + amount).exceeds(share), !(total + amount).exceeds(journal.limits.outbox)
+                {
+                    total += amount
+                } else if dispensable.contains(name) {
+                    refused.insert(name)
+                } else {
+                    return .full(for: name, holding: held)
+                }
+            }
+            let first = journal.state.outboxNext
+            let failed = try journal.insert(posts, failingFor: refused)
+            for (name, amount) in amounts { try journal.count(amount, for: name) }
+            _ = try journal.complete(failed, as: .refused)
+            return .waiting(numbers: first..<journal.state.outboxNext, refused: refused)
         }
     }
 
@@ -48,7 +51,7 @@ extension JournalOperation {
             guard limit > 0, room > 0 else { return [] }
             try journal.connection.scan(
                 """
-                SELECT number, attempts, due, ends, payload, message FROM outbox
+                SELECT number, attempts, due, ends, payload, message, topic FROM outbox
                 WHERE recipient = ? AND fate = 0 ORDER BY number
                 """,
                 [.name(recipient)]
@@ -66,10 +69,11 @@ extension JournalOperation {
                         recipient: recipient,
                         message: try row.name(5),
                         attempts: try row.count(1),
+                        topic: try row.optionalName(6),
                         payload: payload
                     )
                 )
-                room -= payload.count
+                room -= payload.count + (messages[messages.count - 1].topic?.utf8.count ?? 0)
                 return messages.count < limit && room > 0
             }
             return messages
@@ -89,23 +93,6 @@ extension JournalOperation {
             )
             guard let row else { return nil }
             return .milliseconds(max(0, try row.integer(0) - journal.now))
-        }
-    }
-
-    /// Returns the recipients of waiting messages, sorted by name, after the given name.
-    package static func recipients(after name: String = "", limit: Int) -> Self
-    where Answer == [String] {
-        .reading { journal throws(StorageFailure) in
-            var names: [String] = []
-            let rows = try journal.connection.rows(
-                """
-                SELECT DISTINCT recipient FROM outbox
-                WHERE fate = 0 AND recipient > ? ORDER BY recipient LIMIT ?
-                """,
-                [.name(name), .count(max(0, limit))]
-            )
-            for row in rows { names.append(try row.name(0)) }
-            return names
         }
     }
 
@@ -134,13 +121,26 @@ extension JournalOperation {
     /// Ends the waiting of messages whose time is over, at most `limit`, and returns them.
     package static func expire(limit: Int) -> Self where Answer == [OutboxCopy] {
         .writing { journal throws(StorageFailure) in
-            var copies = try journal.copies(
+            try journal.complete(
                 "fate = 0 AND ends <= ? ORDER BY ends LIMIT ?",
-                [.integer(journal.now), .count(max(0, limit))]
+                [.integer(journal.now), .count(max(0, limit))],
+                as: .expired
             )
-            _ = try journal.complete(copies.map(\.number), as: .expired)
-            for index in copies.indices { copies[index].status = .expired }
-            return copies
+        }
+    }
+
+    /// Ends the waiting of a recipient's oldest messages below number `end`, at most `limit`, and
+    /// returns them.
+    package static func cancel(for recipient: String, below end: UInt64, limit: Int) -> Self
+    where Answer == (copies: [OutboxCopy], freed: Amount) {
+        .writing { journal throws(StorageFailure) in
+            let before = journal.state.outbox
+            let copies = try journal.complete(
+                "recipient = ? AND fate = 0 AND number < ? ORDER BY number LIMIT ?",
+                [.name(recipient), .number(end), .count(max(0, limit))],
+                as: .cancelled
+            )
+            return (copies, before - journal.state.outbox)
         }
     }
 
@@ -179,17 +179,25 @@ extension JournalOperation {
 extension JournalTransaction {
     private static let intoOutbox: Insertion = Insertion(
         into: "outbox",
-        columns: "number, size, recipient, message, ends, attempts, due, fate, bytes, payload",
-        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?)"
+        columns: """
+            number, size, recipient, message, ends, attempts, due, fate, bytes, payload, topic, \
+            posted
+            """,
+        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?)"
     )
 
     /// Inserts a row for each copy, with the next numbers.
-    fileprivate func insert(_ posts: [OutboxPost]) throws(StorageFailure) {
+    ///
+    /// - Returns: the numbers of the copies for the recipients that are `refused`.
+    fileprivate mutating func insert(
+        _ posts: [OutboxPost],
+        failingFor refused: Set<String>
+    ) throws(StorageFailure) -> [UInt64] {
         var copies: [(post: Int, recipient: Int)] = []
         for (index, post) in posts.enumerated() {
             for recipient in post.recipients.indices { copies.append((index, recipient)) }
         }
-        var number = state.outboxNext
+        var (number, failed): (UInt64, [UInt64]) = (state.outboxNext, [])
         try connection.insert(copies, by: Self.intoOutbox) { copy, parameters in
             let post = posts[copy.post]
             let recipient = post.recipients[copy.recipient]
@@ -200,13 +208,31 @@ extension JournalTransaction {
             parameters.add(integer: state.clock.after(post.ttl))
             parameters.add(integer: now)
             parameters.add(count: post.payload.count)
-            parameters.add(bytes: post.payload)
+            let isRefused = refused.contains(recipient)
+            if isRefused { failed.append(number) }
+            parameters.add(bytes: isRefused ? [] : post.payload)
+            parameters.add(name: post.topic)
+            parameters.add(integer: now)
             number += 1
         }
         for (offset, copy) in copies.enumerated() {
             guard let choice = posts[copy.post].following else { continue }
             try keep(choice: choice, of: state.outboxNext + UInt64(offset))
         }
+        state.outboxNext = number
+        return failed
+    }
+
+    /// Ends the waiting of the copies that `condition` selects, and returns them.
+    fileprivate mutating func complete(
+        _ condition: String,
+        _ values: [StoredValue],
+        as status: OutboxStatus
+    ) throws(StorageFailure) -> [OutboxCopy] {
+        var copies = try copies(condition, values)
+        _ = try complete(copies.map(\.number), as: status)
+        for index in copies.indices { copies[index].status = status }
+        return copies
     }
 
     /// Deletes the payloads of waiting messages and keeps their status.
@@ -217,15 +243,19 @@ extension JournalTransaction {
         as status: OutboxStatus
     ) throws(StorageFailure) -> [UInt64] {
         guard status != .waiting else { return [] }
-        var (completed, bytes): ([UInt64], Int) = ([], 0)
+        var (completed, freed): ([UInt64], [RecipientName: Amount]) = ([], [:])
         for run in numbers.runs {
             let bounds: [StoredValue] = [.number(run.lowerBound), .number(run.upperBound)]
             try connection.scan(
-                "SELECT number, size FROM outbox WHERE number BETWEEN ? AND ? AND +fate = 0",
+                """
+                SELECT number, size, recipient FROM outbox
+                WHERE number BETWEEN ? AND ? AND +fate = 0
+                """,
                 bounds
             ) { row throws(StorageFailure) in
                 completed.append(try row.number(0))
-                bytes += try row.count(1)
+                let amount = Amount(messages: 1, bytes: try row.count(1))
+                freed[RecipientName(try row.name(2)), default: .zero] += amount
                 return true
             }
             try connection.run(
@@ -237,8 +267,7 @@ extension JournalTransaction {
             )
             try forgetChoices(of: run)
         }
-        state.outboxMessages -= completed.count
-        state.outboxBytes -= bytes
+        for (name, amount) in freed { try count(.zero - amount, for: name.text) }
         state.outboxFates += completed.count
         guard state.outboxFates > limits.outboxFates else { return completed }
         // The index passes over older messages that still wait, however many there are.
@@ -278,82 +307,4 @@ extension JournalTransaction {
         }
         return copies
     }
-}
-
-/// A message that is put into the outbox.
-package struct OutboxPost: Equatable, Sendable {
-    package let payload: [UInt8]
-    package let recipients: [String]
-    /// The identifier that its copies share.
-    package let message: String
-    package let ttl: Duration
-    /// How the recipient was chosen, if the message may get another one (`FollowingMessage`).
-    package let following: String?
-
-    package init(
-        _ payload: [UInt8],
-        to recipients: [String],
-        as message: String,
-        ttl: Duration,
-        following: String? = nil
-    ) {
-        self.following = following
-        (self.payload, self.recipients) = (payload, recipients)
-        (self.message, self.ttl) = (message, ttl)
-    }
-
-    /// Bytes that a copy counts for: its fields and 64 for the row.
-    fileprivate func size(for recipient: String) -> Int {
-        payload.count + recipient.utf8.count + (following?.utf8.count ?? 0) + 64
-    }
-}
-
-/// The answer to a message that is put into the outbox.
-package enum OutboxAnswer: Equatable, Sendable {
-    /// Its copies are stored under these consecutive numbers, one for each recipient.
-    case waiting(numbers: [UInt64])
-    /// The outbox is at its limit, with this many messages and bytes.
-    case full(messages: Int, bytes: Int)
-}
-
-/// One recipient's copy of a message of the outbox, without its payload.
-package struct OutboxCopy: Equatable, Sendable {
-    /// See `OutboxMessage.number`.
-    package let number: UInt64
-    package let recipient: String
-    /// The identifier under which the message was posted.
-    package let message: String
-    /// The length of the payload, also after the payload is deleted.
-    package let bytes: Int
-    package internal(set) var status: OutboxStatus
-}
-
-/// How far a message of the outbox has come; stored as the number.
-package enum OutboxStatus: Int, Sendable {
-    case waiting = 0
-    /// The recipient has confirmed it.
-    case delivered = 1
-    /// Its time was over before the recipient confirmed it.
-    case expired = 2
-    /// It was given up for another reason.
-    case failed = 3
-    /// The recipient's system has accepted it; the recipient is a member that confirms nothing.
-    case sent = 4
-}
-
-/// A message of the outbox that may be sent now.
-package struct OutboxMessage: Equatable, Sendable {
-    /// See `OutboxIdentity`.
-    package var identity: UInt64
-    /// Grows from message to message of this journal.
-    ///
-    /// With the identity it is the message's place in the stream to its recipient, so messages must
-    /// be sent in this order.
-    package var number: UInt64
-    package var recipient: String
-    /// The identifier under which the message was posted; copies for other recipients share it.
-    package var message: String
-    /// How often sending it has failed.
-    package var attempts: Int
-    package var payload: [UInt8]
 }

@@ -21,13 +21,15 @@ extension JournalOperation {
             let number = StoredValue.number(min(first, UInt64(Int64.max)))
             try journal.connection.each(
                 """
-                SELECT number, consumer, sequence, attempts, received, sender, carrier, payload
+                SELECT number, consumer, sequence, attempts, received, sender, carrier, payload,
+                    topic
                 FROM dead_letter WHERE number >= ? \(consumer == nil ? "" : "AND consumer = ?")
                 ORDER BY number
                 """,
                 consumer.map { [number, .name($0)] } ?? [number]
             ) { row throws(StorageFailure) in
-                let message = try JournalMessage(row, from: 4)
+                var message = try JournalMessage(row, from: 4)
+                message.topic = try row.optionalName(8)
                 letters.append(
                     DeadLetter(
                         number: try row.number(0),
@@ -54,31 +56,34 @@ extension JournalTransaction {
     /// Stores a copy of a message that a consumer has had `attempts` times without acknowledging
     /// it.
     mutating func addDeadLetter(
-        _ message: JournalMessage,
-        _ sequence: UInt64,
+        _ entry: JournalPage.Entry,
         of consumer: String,
         attempts: Int
     ) throws(StorageFailure) {
+        let (message, sequence) = (entry.message, entry.sequence)
         let size = message.size + consumer.utf8.count
         try connection.run(
             """
             INSERT INTO dead_letter
-            (number, size, consumer, sequence, attempts, received, sender, carrier, payload)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+            (number, size, consumer, sequence, attempts, received, sender, carrier, payload,
+                topic)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
             """,
             [
                 .number(state.deadLetterNext), .count(size), .name(consumer), .number(sequence),
                 .count(attempts),
-            ] + message.values
+            ] + message.values + [.name(message.topic)]
         )
         state.deadLetterNext += 1
         state.deadLetters += 1
         state.deadLetterBytes += size
         while state.deadLetters > limits.deadLetters
             || state.deadLetterBytes > limits.deadLetterBytes,
-            let oldest = try connection.row("SELECT min(number) FROM dead_letter")
+            let oldest = try connection.row("SELECT min(number), consumer FROM dead_letter")
         {
             _ = try deleteDeadLetter(try oldest.number(0))
+            guard let index = index(ofConsumer: try oldest.name(1)) else { continue }
+            state.consumers[index].lose(1, at: now)
         }
     }
 

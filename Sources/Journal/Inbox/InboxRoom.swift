@@ -2,7 +2,7 @@
 
 /// What one room of the inbox holds: that of messages, or that of pings and pongs.
 ///
-/// Each room deletes its own oldest messages, so that a demonstration pushes out no message of an
+/// Each room deletes its own messages, so that a demonstration pushes out no message of an
 /// application. Both share the numbers of the inbox. With the counters here nothing has to count
 /// rows, however many there are.
 package struct InboxRoom: Equatable, Sendable {
@@ -16,7 +16,7 @@ package struct InboxRoom: Equatable, Sendable {
     private var oldest: UInt64 = 0
     /// The number of the last message; without one, 0 or the number before the first.
     package private(set) var newest: UInt64 = 0
-    /// The number of the last message that was deleted; without one, the same as `newest`.
+    /// The highest number of a message that was deleted; without one, the same as `newest`.
     private(set) var deleted: UInt64 = 0
 
     init() {}
@@ -24,13 +24,15 @@ package struct InboxRoom: Equatable, Sendable {
     /// Makes an empty room, for which numbers up to `last` belong to an earlier journal.
     init(after last: UInt64) { skip(to: last) }
 
+    package var amount: Amount { Amount(messages: messages, bytes: bytes) }
+
     /// The number of the oldest stored message; `nil` without one.
-    var first: UInt64? { messages > 0 ? oldest : nil }
+    package var first: UInt64? { messages > 0 ? oldest : nil }
 
     /// How many messages were deleted.
     package var forgotten: UInt64 { received &- UInt64(messages) }
 
-    /// Whether the message with this number, which came into this room, is still stored.
+    /// Whether the message with this number, or an older one, is still stored.
     package func holds(_ number: UInt64) -> Bool { messages > 0 && oldest <= number }
 
     /// How many messages are stored besides the first `count` that ever came.
@@ -42,19 +44,19 @@ package struct InboxRoom: Equatable, Sendable {
     /// How many messages were deleted besides the first `count` that ever came.
     func forgotten(after count: UInt64) -> UInt64 { max(count, forgotten) - count }
 
-    mutating func add(_ number: UInt64, size: Int) {
-        if messages == 0 { oldest = number }
-        newest = number
-        messages += 1
+    mutating func add(_ numbers: ClosedRange<UInt64>, bytes size: Int) {
+        if messages == 0 { oldest = numbers.lowerBound }
+        newest = numbers.upperBound
+        messages += numbers.count
         bytes += size
-        received += 1
+        received += UInt64(numbers.count)
     }
 
-    /// Removes the oldest message.
-    mutating func remove(_ number: UInt64, size: Int) {
-        messages -= 1
-        bytes -= size
-        deleted = number
+    /// Removes messages, of which `last` has the highest number.
+    mutating func remove(_ amount: Amount, through last: UInt64) {
+        messages -= amount.messages
+        bytes -= amount.bytes
+        deleted = max(deleted, last)
     }
 
     /// Notes which message is the oldest after others were removed.

@@ -5,7 +5,7 @@ import TextForms
 /// A waiting message of the outbox that may get another recipient.
 ///
 /// Its choice of a recipient is a row of the table `number`, whose name has the message's number
-/// and the choice. So the format stays the same, and an earlier release keeps the first recipient.
+/// and the choice.
 package struct FollowingMessage: Equatable, Sendable {
     package let number: UInt64
     /// The identifier under which the message was posted.
@@ -82,11 +82,18 @@ extension JournalOperation {
                         .integer(journal.now), .number(former),
                     ]
                 )
-                guard journal.connection.changes == 1 else { continue }
+                guard journal.connection.changes == 1,
+                    let size = try journal.connection.row(
+                        "SELECT size FROM outbox WHERE number = ?",
+                        [.number(number)]
+                    )?.count(0)
+                else { continue }
+                let before = Amount(messages: 1, bytes: size - growth)
+                try journal.count(.zero - before, for: move.message.recipient)
+                try journal.count(Amount(messages: 1, bytes: size), for: move.recipient)
                 try journal.forgetChoices(of: former...former)
                 try journal.keep(choice: move.message.choice, of: number)
                 journal.state.outboxNext += 1
-                journal.state.outboxBytes += growth
                 moved.append((move, number))
             }
             return moved

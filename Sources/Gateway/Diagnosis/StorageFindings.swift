@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import GatewayAPI
+import Journal
+
+/// Finds what is lost, full or stuck in the journal of one node: its inbox, consumers and outbox.
+struct StorageFindings {
+    /// How long a loss stays an error, once its consumer knows of it.
+    private static let lossMemory: Duration = .seconds(3_600)
+    /// How long messages may wait for a reader that is away, in an inbox that has room.
+    private static let idleTime: Duration = .seconds(3_600)
+    /// Members that get a finding of their own about the outbox.
+    private static let shownRecipients: Int = 5
+
+    private let stored: NodeFigures.Stored
+    private let node: NodeFigures
+
+    init(_ stored: NodeFigures.Stored, _ node: NodeFigures) {
+        (self.stored, self.node) = (stored, node)
+    }
+
+    var all: [FindingBody] {
+        [journal, losses, fullInbox, consumers, unread, deadLetters, outbox, expired].flatMap { $0 }
+    }
+
+    private var journal: [FindingBody] {
+        guard let trouble = stored.trouble else { return [] }
+        let lost = node.growth.counts[.inboxMessagesLost]
+        return [
+            FindingBody(
+                .journalFailing,
+                .error,
+                of: node.name,
+                "\(node.name) cannot store messages: \(trouble).",
+                advice: "Free or repair the disk of its data directory.",
+                evidence: lost > 0
+                    ? ["\(lost) messages were lost \(NodeFindings.recently(node))."] : []
+            )
+        ]
+    }
+
+    // MARK: The inbox
+
+    private var losses: [FindingBody] {
+        var findings = stored.consumers.filter { $0.sinceLoss ?? Self.lossMemory < Self.lossMemory }
+            .map {
+                FindingBody(
+                    .messagesLost,
+                    .error,
+                    of: node.name,
+                    "The consumer \($0.name) of \(node.name) has lost \($0.lost) messages.",
+                    advice:
+                        "Keep the consumer running, or delete it. Send as durable what must not be "
+                        + "lost, or raise inbox-bytes and inbox-messages."
+                )
+            }
+        if stored.unread.sinceLoss ?? Self.lossMemory < Self.lossMemory {
+            findings.append(
+                FindingBody(
+                    .messagesLost,
+                    .error,
+                    of: node.name,
+                    "\(node.name) has deleted \(stored.unread.lost) durable messages that no reader had fetched.",
+                    advice: "Start their reader, or send them only to members that have one."
+                )
+            )
+        }
+        return findings
+    }
+
+    private var isFull: Bool { node.queues[.inboxFull] > 0 }
+
+    /// Whether the inbox will soon be full, so that a reader that is away matters at once.
+    private var isFilling: Bool {
+        isFull || stored.backlog.exceeds(stored.limits.inbox - stored.limits.inbox / 5)
+    }
+
+    private var fullInbox: [FindingBody] {
+        guard isFull else { return [] }
+        return [
+            FindingBody(
+                .inboxFull,
+                .warning,
+                of: node.name,
+                "The inbox of \(node.name) is full: \(stored.backlog.messages) messages wait for "
+                    + "their reader, and further durable ones wait at their senders.",
+                advice: "Start more readers; pingctl consumers shows which consumer is behind."
+            )
+        ]
+    }
+
+    private var consumers: [FindingBody] {
+        stored.consumers.compactMap { consumer in
+            let messages = Int(clamping: consumer.behind) + consumer.leased
+            let holdsMuch = isFilling && messages > stored.backlog.messages / 2
+            guard let idle = consumer.idle, holdsMuch || isLong(idle) else { return nil }
+            return FindingBody(
+                .consumerBehind,
+                .warning,
+                of: node.name,
+                "The consumer \(consumer.name) of \(node.name) is \(messages) messages behind"
+                    + (holdsMuch ? ", and they fill the inbox." : "."),
+                advice: "Start more programs that read as this consumer, or delete it.",
+                evidence: [
+                    "Its last request was at least \(Self.text(idle)) ago.", rule(after: idle),
+                ]
+            )
+        }
+    }
+
+    private var unread: [FindingBody] {
+        stored.unread.topics.compactMap { topic in
+            let holdsMuch = isFilling && topic.messages > stored.backlog.messages / 2
+            let hasConsumer = stored.consumers.contains {
+                $0.topics.isEmpty || topic.name.map($0.topics.contains) == true
+            }
+            guard !hasConsumer, holdsMuch || isLong(topic.idle) else { return nil }
+            let subject = topic.name.map { " with the topic \($0)" } ?? ""
+            return FindingBody(
+                .messagesUnread,
+                .warning,
+                of: node.name,
+                "\(topic.messages) durable messages\(subject) wait at \(node.name) for a reader.",
+                advice: "Start their reader, or send them only to members that have one.",
+                evidence: [
+                    "No reader has fetched one for \(Self.text(topic.idle)).",
+                    rule(after: topic.idle),
+                ]
+            )
+        }
+    }
+
+    private func isLong(_ idle: Duration) -> Bool {
+        idle >= min(Self.idleTime, stored.limits.readerTimeout / 2)
+    }
+
+    /// Says when the messages of a reader that has been away this long may be deleted.
+    private func rule(after idle: Duration) -> String {
+        let left = stored.limits.readerTimeout - idle
+        let time =
+            left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
+        return "\(time), a full inbox deletes them (reader-timeout)."
+    }
+
+    private static func text(_ time: Duration) -> String {
+        let seconds = time.components.seconds
+        return seconds < 120
+            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+    }
+
+    private var deadLetters: [FindingBody] {
+        guard stored.deadLetters > 0 else { return [] }
+        return [
+            FindingBody(
+                .deadLetters,
+                .warning,
+                of: node.name,
+                "\(node.name) has \(stored.deadLetters) dead letters: messages that a consumer "
+                    + "never acknowledged.",
+                advice: "See pingctl consumers dead; afterwards delete them with pingctl "
+                    + "consumers discard."
+            )
+        ]
+    }
+
+    // MARK: The outbox
+
+    private var outbox: [FindingBody] {
+        let all = stored.outbox.reduce(Amount.zero) { $0 + $1.recipient.held }
+        let half = stored.limits.outboxShare(whileHolding: all) / 2
+        let largest = stored.outbox.sorted {
+            $0.recipient.held.messages > $1.recipient.held.messages
+        }
+        let findings: [FindingBody] = largest.compactMap { recipient, reason in
+            let isFilling = recipient.held.exceeds(half)
+            guard isFilling || reason == .inboxFull || reason == .notConfirmed else { return nil }
+            return FindingBody(
+                isFilling ? .outboxFilling : .outboxBlocked,
+                .warning,
+                of: node.name,
+                "\(recipient.held.messages) durable messages for \(recipient.name) wait at "
+                    + "\(node.name), because \(reason.sentence).",
+                advice: Self.advice(reason),
+                evidence: (isFilling
+                    ? ["They fill more than half of that member's share of the outbox."] : [])
+                    + ["The oldest expires in \(Self.text(recipient.timeLeft))."]
+            )
+        }
+        return Array(findings.prefix(Self.shownRecipients))
+    }
+
+    private static func advice(_ reason: OutboxReason) -> String {
+        switch reason {
+        case .memberAway: "Bring the member back, or cancel them with pingctl outbox cancel."
+        case .sending: "Send less; pingctl outbox shows whether they get fewer."
+        case .inboxFull, .notConfirmed: "Ask that member why: pingctl status --node NAME."
+        }
+    }
+
+    private var expired: [FindingBody] {
+        let count = node.growth.counts[.outboxExpired]
+        guard count > 0 else { return [] }
+        return [
+            FindingBody(
+                .messagesExpired,
+                .warning,
+                of: node.name,
+                "\(count) durable messages expired at \(node.name) \(NodeFindings.recently(node)), "
+                    + "before their recipients had confirmed them.",
+                advice: "See pingctl outbox for what still waits; give later messages a longer ttl."
+            )
+        ]
+    }
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Journal
+import Synchronization
+
+/// Tells the journal which messages readers have had, so that durable ones stop waiting for them.
+///
+/// One operation is in progress at a time, however many readers there are. A report that is lost
+/// only keeps its messages longer.
+final class FetchedMessages: Sendable {
+    /// Ranges that wait for the next operation; further ones are left out.
+    private static let waitingLimit: Int = 16_384
+
+    private struct State: Sendable {
+        var waiting: Set<ClosedRange<UInt64>> = []
+        var isBusy: Bool = false
+    }
+
+    private let journal: JournalStore
+    private let state: Mutex<State> = Mutex(State())
+
+    init(_ journal: JournalStore) { self.journal = journal }
+
+    /// - `numbers`: in ascending order.
+    func add(_ numbers: [UInt64]) {
+        guard !numbers.isEmpty, journal.statistics.backlog.unread > 0 else { return }
+        let ranges = numbers.runs
+        let isFirst = state.withLock { state in
+            if state.waiting.count < Self.waitingLimit { state.waiting.formUnion(ranges) }
+            return !exchange(&state.isBusy, with: true)
+        }
+        if isFirst { report() }
+    }
+
+    private func report() {
+        let ranges = state.withLock { state in
+            state.isBusy = !state.waiting.isEmpty
+            return exchange(&state.waiting, with: [])
+        }
+        guard !ranges.isEmpty else { return }
+        journal.perform(.fetched(Array(ranges))) { [weak self] _ in self?.report() }
+    }
+}

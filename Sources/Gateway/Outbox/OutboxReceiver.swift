@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Determinism
+import Journal
+import Memberlist
+import Messaging
+import Reactor
+import Synchronization
+
+/// Answers `pingd.deliver`: puts the durable messages of other members into the inbox, each once.
+final class OutboxReceiver: Sendable {
+    /// What the inbox has made of a batch.
+    private struct Outcome {
+        /// The first messages, which it has now; it has no room for the others.
+        let held: Int
+        /// Those of them that it has not had before.
+        let new: Int
+    }
+
+    /// How long a refusal counts as present; earlier releases try again after a minute.
+    private static let refusalMemory: Duration = .seconds(70)
+
+    private struct State: Sendable {
+        var outboxes: OutboxDuplicateFilter = OutboxDuplicateFilter()
+        /// When the inbox was last full, unless a whole batch has fitted since.
+        var refusedAt: Instant?
+    }
+
+    private let feed: Feed
+    private let node: any ClusterNode
+    private let state: Mutex<State> = Mutex(State())
+
+    init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
+
+    private static func isRefusing(_ state: State) -> Bool {
+        state.refusedAt.map { MonotonicClock.now - $0 < refusalMemory } ?? false
+    }
+
+    private static let metrics: [Metric<State>] = [
+        .gauge(
+            "inbox_full",
+            "1 while durable messages wait at their senders for room in the inbox.",
+            named: .inboxFull
+        ) {
+            isRefusing($0) ? 1 : 0
+        }
+    ]
+
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+
+    /// Stores a batch; its sender keeps the messages until this returns.
+    func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let batch = OutboxBatch(bytes) else { throw .failed(OutboxBatch.refusal) }
+        let reply = OutboxReply(to: batch.identity, await outboxes(of: request.caller))
+        let outcome = try await store(batch, of: request.caller)
+        node.countDurable(received: outcome.new)
+        let isWhole = outcome.held == batch.entries.count
+        state.withLock { $0.refusedAt = isWhole ? nil : MonotonicClock.now }
+        guard isWhole else {
+            throw .failed(InboxFull(held: outcome.held, highest: reply.highest).text)
+        }
+        return reply.bytes
+    }
+
+    private func store(_ batch: OutboxBatch, of sender: String) async throws(CallError) -> Outcome {
+        let now = WallClock.milliseconds
+        let messages = batch.entries.map {
+            InboxMessage(
+                receivedAtUnixMilliseconds: now,
+                sender: sender,
+                carrier: .lane,
+                payload: $0.payload,
+                topic: $0.topic
+            )
+        }
+        let positions = batch.entries.map {
+            StreamPosition(peer: sender, stream: .outbox(batch.identity), sequence: $0.number)
+        }
+        guard let store = feed.inboxStore else {
+            let new = state.withLock { state in
+                zip(messages, positions).filter { !state.outboxes.isRepeat($1) }.map(\.0)
+            }
+            feed.take(new)
+            return Outcome(held: messages.count, new: new.count)
+        }
+        let result: Result<ArraySlice<AppendResult>, CallError> = await withCheckedContinuation {
+            continuation in
+            let isTaken = store.store(messages, at: positions) { results in
+                continuation.resume(
+                    returning: results.map { .success($0) } ?? .failure(.failed(""))
+                )
+            }
+            if !isTaken { continuation.resume(returning: .failure(.busy)) }
+        }
+        let held = try result.get().prefix { $0 != .refused }
+        note(Array(positions.prefix(held.count).suffix(1)))
+        return Outcome(held: held.count, new: held.count { $0 != .repeated })
+    }
+
+    /// Notes positions in outboxes; the one that was heard last comes last.
+    private func note(_ positions: [StreamPosition]) {
+        state.withLock { state in
+            for position in positions { _ = state.outboxes.isRepeat(position) }
+        }
+    }
+
+    /// The outboxes from which messages of a member have come.
+    private func outboxes(of member: String) async -> [OutboxDuplicateFilter.Outbox] {
+        if let known = state.withLock({ $0.outboxes[member] }) { return known }
+        guard let stored = try? await feed.journal?.perform(.outboxPositions(of: member)) else {
+            return []
+        }
+        note(stored.reversed())
+        return state.withLock { $0.outboxes[member] } ?? []
+    }
+}
+
+extension CountName {
+    static let inboxFull: Self = "inbox-full"
+}
+
+/// The highest number that has come of each outbox, by which repeated messages are recognised.
+struct OutboxDuplicateFilter: Sendable {
+    /// The number of members; above it all are forgotten, and on a node without a journal a message
+    /// that is sent again may appear twice.
+    static let limit = 4_096
+    /// The number of outboxes of one member; above it the one silent longest is forgotten.
+    static let outboxesPerMember = 4
+
+    struct Outbox: Equatable, Sendable {
+        let identity: UInt64
+        var highest: UInt64
+    }
+
+    /// By member; the outbox that was heard last comes last.
+    private var outboxes: [String: [Outbox]] = [:]
+
+    /// The outboxes of a member; `nil` if nothing has come from it.
+    subscript(member: String) -> [Outbox]? { outboxes[member] }
+
+    /// Notes a message; true if this message or a later one of its outbox has come before.
+    mutating func isRepeat(_ position: StreamPosition) -> Bool {
+        guard case .outbox(let identity) = position.stream else { return false }
+        var known = outboxes[position.peer] ?? []
+        if known.last?.identity != identity {
+            let index = known.firstIndex { $0.identity == identity }
+            known.append(
+                index.map { known.remove(at: $0) } ?? Outbox(identity: identity, highest: 0)
+            )
+            if known.count > Self.outboxesPerMember { known.removeFirst() }
+        }
+        let last = known.count - 1
+        let isRepeat = known[last].highest >= position.sequence
+        known[last].highest = max(known[last].highest, position.sequence)
+        if outboxes.count >= Self.limit, outboxes[position.peer] == nil { outboxes = [:] }
+        outboxes[position.peer] = known
+        return isRepeat
+    }
+}

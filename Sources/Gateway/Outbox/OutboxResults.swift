@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Journal
+import Synchronization
+
+/// Reports what has become of durable messages: to waiting batches, as receipts, and as metrics.
+final class OutboxResults: Sendable {
+    private typealias Counts = [OutboxStatus: UInt64]
+
+    let waits: OutboxWaits = OutboxWaits()
+    private let receipts: DeliveryTracker
+    private let counts: Mutex<Counts> = Mutex([:])
+
+    init(_ receipts: DeliveryTracker) { self.receipts = receipts }
+
+    private static let metrics: [Metric<Counts>] = [
+        .counter(
+            "outbox_messages",
+            "Copies of durable messages, by result.",
+            by: "outcome",
+            series: [
+                .init("delivered", named: "outbox-delivered") { $0[.delivered] ?? 0 },
+                .init("sent", named: "outbox-sent") { $0[.sent] ?? 0 },
+                .init("expired", named: .outboxExpired) { $0[.expired] ?? 0 },
+                .init("cancelled", named: "outbox-cancelled") { $0[.cancelled] ?? 0 },
+                .init("refused", named: "outbox-refused") { $0[.refused] ?? 0 },
+            ]
+        )
+    ]
+
+    var readings: Readings { counts.withLock { Readings(Self.metrics, of: $0) } }
+
+    /// For a node without a journal.
+    static var noReadings: Readings { Readings(metrics, of: nil) }
+
+    /// Counts copies that have failed when they were posted; the response reports them.
+    func countRefused(_ copies: Int) {
+        counts.withLock { $0[.refused, default: 0] += UInt64(copies) }
+    }
+
+    /// Reports messages that were sent; `numbers` are those of them that did wait until then.
+    func end(_ numbers: [UInt64], of messages: [OutboxMessage], as status: OutboxStatus) {
+        note(numbers, as: status)
+        // The messages of a batch have receipts only if they expire, or they would fill the log.
+        let singles = messages.filter { !MessageID.isOfLine($0.message) }
+        let completed = singles.isEmpty ? [] : Set(numbers)
+        for message in singles where completed.contains(message.number) {
+            // The tracker does not know a message that was posted before a restart.
+            let age = receipts[message.message]?.age ?? MessageID.age(of: message.message)
+            let copy = SentCopy.durable(
+                status,
+                recipient: message.recipient,
+                bytes: message.payload.count,
+                milliseconds: age
+            )
+            receipts.update(message.message, copy)
+        }
+    }
+
+    /// Reports copies that have expired or were cancelled.
+    func end(_ copies: [OutboxCopy], as status: OutboxStatus) {
+        note(copies.map(\.number), as: status)
+        for copy in copies where status == .expired || !MessageID.isOfLine(copy.message) {
+            receipts.update(copy.message, SentCopy(copy))
+        }
+    }
+
+    private func note(_ numbers: [UInt64], as status: OutboxStatus) {
+        counts.withLock { $0[status, default: 0] += UInt64(numbers.count) }
+        waits.complete(numbers, as: status)
+    }
+}
+
+extension CountName {
+    static let outboxExpired: Self = "outbox-expired"
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// Named consumers of the inbox (docs/delivery.md); `Lease.swift` has what they work on.
+extension JournalOperation {
+    /// Deletes a consumer and its leases; its dead letters stay.
+    ///
+    /// Call `review()` afterwards. False if there is no such consumer.
+    package static func deleteConsumer(_ name: String) -> Self where Answer == Bool {
+        .writing { journal throws(StorageFailure) in
+            guard let index = journal.index(ofConsumer: name) else { return false }
+            let consumer = journal.state.consumers.remove(at: index)
+            let id = StoredValue.integer(consumer.id)
+            journal.state.backlog.formerConsumersLost += consumer.lost
+            try journal.connection.run("DELETE FROM lease WHERE consumer = ?", [id])
+            try journal.connection.run("DELETE FROM consumer WHERE id = ?", [id])
+            journal.state.backlog.reviewFrom = 0
+            return true
+        }
+    }
+
+    /// Returns all consumers, sorted by name.
+    package static func consumers() -> Self where Answer == [ConsumerStatus] {
+        .reading { journal in
+            let (state, now) = (journal.state, journal.now)
+            return state.consumers.map { consumer in
+                ConsumerStatus(
+                    name: consumer.name,
+                    topics: consumer.topics,
+                    next: max(consumer.next, state.oldest(pings: consumer.pings != nil)),
+                    leased: consumer.leases,
+                    behind: journal.behind(consumer),
+                    lost: consumer.lost,
+                    sinceLoss: consumer.lostAt.map {
+                        consumer.untold > 0 ? .zero : .milliseconds(now - $0)
+                    },
+                    idle: consumer.hasWork ? .milliseconds(now - consumer.idleSince) : nil
+                )
+            }.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+        }
+    }
+}
+
+/// How far a named consumer of the inbox has come.
+package struct ConsumerStatus: Equatable, Sendable {
+    package var name: String
+    /// Empty if it gets all messages.
+    package var topics: [String] = []
+    /// The number of the first message that was not leased to it yet.
+    package var next: UInt64
+    /// Messages that it holds and has not acknowledged, expired leases included.
+    package var leased: Int
+    /// Messages of the inbox that were not leased to it yet.
+    package var behind: UInt64
+    /// Messages that were deleted before it had acknowledged them, pings not counted.
+    package var lost: UInt64 = 0
+    /// The time since it has learnt of its last loss; zero while it does not know of it.
+    package var sinceLoss: Duration?
+    /// How long messages have waited without a request of it; `nil` if no message waits.
+    package var idle: Duration?
+}
+
+/// Where a new consumer begins.
+package enum ConsumerStart: Equatable, Sendable {
+    /// With the oldest stored message.
+    case oldest
+    /// With the next message that comes.
+    case next
+}
+
+/// A row of the table `consumer`.
+///
+/// `JournalState` has all of them, since each message concerns all.
+struct Consumer: Equatable, Sendable {
+    let id: Int64
+    let name: String
+    /// The topics that it gets, sorted; empty for all messages.
+    let topics: [String]
+    /// The number of the first message that was not leased to it yet.
+    var next: UInt64
+    /// Leased messages that it has not acknowledged.
+    var leases: Int = 0
+    /// Stored messages from `next` on that it wants, pings not counted.
+    var waiting: Int = 0
+    /// How many pings the inbox has received before `next`; `nil` if the consumer leaves them out.
+    var pings: UInt64?
+    /// See `ConsumerStatus.lost`.
+    private(set) var lost: UInt64 = 0
+    /// Lost messages that no lease has reported yet.
+    private(set) var untold: UInt64 = 0
+    /// The journal's time of the last loss, or of its report.
+    private(set) var lostAt: Int64?
+    /// The journal's time of its last request, or of the first message that waits if that is later.
+    var idleSince: Int64
+
+    var hasWork: Bool { waiting + leases > 0 }
+
+    func wants(_ topic: String?) -> Bool { topics.isEmpty || topic.map(topics.contains) == true }
+
+    mutating func add(waiting count: Int, at now: Int64) {
+        if !hasWork { idleSince = now }
+        waiting += count
+    }
+
+    /// Notes that messages were deleted which it has not had.
+    mutating func lose(waiting count: Int, at now: Int64) {
+        waiting -= count
+        untold += UInt64(count)
+        lose(count, at: now)
+    }
+
+    /// Counts lost messages that a lease reports by itself.
+    mutating func lose(_ count: Int, at now: Int64) {
+        guard count > 0 else { return }
+        lost += UInt64(count)
+        lostAt = now
+    }
+
+    /// Returns the number of lost messages that it does not know of, once.
+    mutating func tell(at now: Int64) -> UInt64 {
+        if untold > 0 { lostAt = now }
+        return exchange(&untold, with: 0)
+    }
+}
+
+extension Consumer {
+    private static let columns: String =
+        "id, name, topics, next, leases, waiting, pings, lost, untold, lost_at, idle_since"
+
+    static func all(in connection: Connection) throws(StorageFailure) -> [Consumer] {
+        try connection.rows("SELECT \(columns) FROM consumer ORDER BY id").map {
+            row throws(StorageFailure) in
+            Consumer(
+                id: try row.integer(0),
+                name: try row.name(1),
+                topics: try row.name(2).split(separator: " ").map(String.init),
+                next: try row.number(3),
+                leases: try row.count(4),
+                waiting: try row.count(5),
+                pings: try row.optionalNumber(6),
+                lost: try row.number(7),
+                untold: try row.number(8),
+                lostAt: try row.optionalInteger(9),
+                idleSince: try row.integer(10)
+            )
+        }
+    }
+
+    func save(_ connection: Connection) throws(StorageFailure) {
+        try connection.run(
+            "INSERT OR REPLACE INTO consumer (\(Self.columns)) VALUES (?,?,?,?,?,?,?,?,?,?,?)",
+            [
+                .integer(id), .name(name), .name(topics.joined(separator: " ")), .number(next),
+                .count(leases), .count(waiting), .number(pings), .number(lost), .number(untold),
+                .time(lostAt), .integer(idleSince),
+            ]
+        )
+    }
+}
+
+extension JournalTransaction {
+    func index(ofConsumer name: String) -> Int? {
+        state.consumers.firstIndex { $0.name.hasSameBytes(as: name) }
+    }
+
+    /// Adds a consumer, and returns its index.
+    mutating func addConsumer(
+        _ name: String,
+        of topics: [String],
+        from start: ConsumerStart
+    ) throws(StorageFailure) -> Int {
+        var consumer = Consumer(
+            id: (state.consumers.last?.id ?? 0) + 1,
+            name: name,
+            topics: topics,
+            next: start == .oldest ? state.oldest() : state.inboxNext,
+            idleSince: now
+        )
+        if start == .oldest {
+            consumer.waiting = try storedMessages(of: topics)
+            state.backlog.reviewFrom = 0
+        }
+        try consumer.save(connection)
+        state.consumers.append(consumer)
+        return state.consumers.count - 1
+    }
+
+    private func storedMessages(of topics: [String]) throws(StorageFailure) -> Int {
+        guard !topics.isEmpty else { return state.messages.messages }
+        var count = 0
+        for topic in topics {
+            count +=
+                try connection.row(
+                    "SELECT ifnull(sum(last - first + 1), 0) FROM segment WHERE topic = ?",
+                    [.name(topic)]
+                )?.count(0) ?? 0
+        }
+        return count
+    }
+
+    /// How many stored messages were not leased to the consumer yet.
+    func behind(_ consumer: Consumer) -> UInt64 {
+        UInt64(clamping: consumer.waiting) + (consumer.pings.map(state.pings.left(after:)) ?? 0)
+    }
+}

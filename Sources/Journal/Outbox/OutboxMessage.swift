@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A message that is put into the outbox.
+package struct OutboxPost: Equatable, Sendable {
+    package let payload: [UInt8]
+    package let topic: String?
+    package let recipients: [String]
+    /// The identifier that its copies share.
+    package let message: String
+    package let ttl: Duration
+    /// How the recipient was chosen, if the message may get another one (`FollowingMessage`).
+    package let following: String?
+
+    package init(
+        _ payload: [UInt8],
+        topic: String? = nil,
+        to recipients: [String],
+        as message: String,
+        ttl: Duration,
+        following: String? = nil
+    ) {
+        (self.following, self.topic) = (following, topic)
+        (self.payload, self.recipients) = (payload, recipients)
+        (self.message, self.ttl) = (message, ttl)
+    }
+
+    /// Bytes that a copy counts for: its fields and 64 for the row.
+    func size(for recipient: String) -> Int {
+        payload.count + recipient.utf8.count + (following?.utf8.count ?? 0)
+            + (topic?.utf8.count ?? 0) + 64
+    }
+
+    /// The copies of these messages for each recipient.
+    static func amounts(of posts: [OutboxPost]) -> [RecipientName: Amount] {
+        var amounts: [RecipientName: Amount] = [:]
+        for post in posts {
+            for name in post.recipients {
+                let copy = Amount(messages: 1, bytes: post.size(for: name))
+                amounts[RecipientName(name), default: .zero] += copy
+            }
+        }
+        return amounts
+    }
+}
+
+/// The answer to a message that is put into the outbox.
+package enum OutboxAnswer: Equatable, Sendable {
+    /// Its copies are stored under these consecutive numbers, one for each recipient.
+    ///
+    /// The copies for the recipients that are `refused` have failed.
+    case waiting(numbers: Range<UInt64>, refused: Set<String> = [])
+    /// The outbox has no room for more of this recipient's messages, and nothing is stored.
+    case full(for: String, holding: Amount)
+}
+
+/// One recipient's copy of a message of the outbox, without its payload.
+package struct OutboxCopy: Equatable, Sendable {
+    /// See `OutboxMessage.number`.
+    package let number: UInt64
+    package let recipient: String
+    /// The identifier under which the message was posted.
+    package let message: String
+    /// The length of the payload, also after the payload is deleted.
+    package let bytes: Int
+    package internal(set) var status: OutboxStatus
+}
+
+/// How far a message of the outbox has come; stored as the number.
+package enum OutboxStatus: Int, Sendable {
+    case waiting = 0
+    /// The recipient has confirmed it.
+    case delivered = 1
+    /// Its time was over before the recipient confirmed it.
+    case expired = 2
+    /// It was given up for another reason.
+    case failed = 3
+    /// The recipient's system has accepted it; the recipient is a member that confirms nothing.
+    case sent = 4
+    /// An operator has cancelled it, or has had its recipient forgotten.
+    case cancelled = 5
+    /// Its recipient was away, and had a full share of the outbox.
+    case refused = 6
+}
+
+/// A message of the outbox that may be sent now.
+package struct OutboxMessage: Equatable, Sendable {
+    /// See `OutboxIdentity`.
+    package var identity: UInt64
+    /// Grows from message to message of this journal.
+    ///
+    /// With the identity it is the message's place in the stream to its recipient, so messages must
+    /// be sent in this order.
+    package var number: UInt64
+    package var recipient: String
+    /// The identifier under which the message was posted; copies for other recipients share it.
+    package var message: String
+    /// How often sending it has failed.
+    package var attempts: Int
+    package var topic: String?
+    package var payload: [UInt8]
+}
