@@ -106,6 +106,7 @@ struct PingctlCommand: ParsableCommand {
                 subcommands: [
                     SendCommand.self, ReceiptCommand.self, BroadcastCommand.self, EventCommand.self,
                     MessagesCommand.self, ConsumeCommand.self, ConsumersCommand.self,
+                    OutboxCommand.self,
                     RPCCommand.self, QueryCommand.self, ProxyCommand.self, BenchCommand.self,
                 ]
             ),
@@ -140,7 +141,9 @@ enum ArgumentOrder {
         "--client-cert": true, "--client-key": true, "--columns": true,
     ]
     /// Commands whose options belong behind the next word.
-    private static let groups = ["consumers", "context", "keys", "meta", "query", "rpc", "tls"]
+    private static let groups = [
+        "consumers", "context", "keys", "meta", "outbox", "query", "rpc", "tls",
+    ]
 
     /// The same arguments, with shared options that lead them moved behind the command's name.
     ///

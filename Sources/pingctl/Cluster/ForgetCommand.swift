@@ -13,6 +13,9 @@ struct ForgetCommand: NodeCommand {
             --keep-dead, --keep-left). A member that returns is listed again. The history is kept. \
             In a Serf cluster, Serf's agents remove the member too.
 
+            Each node also deletes the durable messages that wait for the member; CANCELLED counts \
+            them.
+
             A member that is alive is not removed: exit code 1. Nodes that do not respond in time \
             are shown as silent, with exit code 2; they may list the member for longer.
 
@@ -35,7 +38,7 @@ struct ForgetCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        var table = Table(header: ["MEMBER", "NODE", "STATUS"], for: session.console)
+        var table = Table(header: ["MEMBER", "NODE", "STATUS", "CANCELLED"], for: session.console)
         var (forgotten, refused, silent) = (0, 0, 0)
         for name in names {
             do throws(PingctlError) {
@@ -63,10 +66,14 @@ struct ForgetCommand: NodeCommand {
 
     private static func rows(_ answer: ForgetBody) -> [[Table.Cell]] {
         answer.forgotten.map { node in
-            ["\(answer.name)", "\(node)", Table.Cell("forgotten", colour: .green)]
+            let freed = answer.cancelled?.first { $0.node == node }
+            return [
+                "\(answer.name)", "\(node)", Table.Cell("forgotten", colour: .green),
+                freed.map { "\($0.messages) (\($0.bytes) bytes)" } ?? .blank,
+            ]
         }
             + answer.silent.map { node in
-                ["\(answer.name)", "\(node)", Table.Cell("silent", colour: .yellow)]
+                ["\(answer.name)", "\(node)", Table.Cell("silent", colour: .yellow), .blank]
             }
     }
 }

@@ -46,12 +46,13 @@ struct GatewayClient {
     /// The same for a path that the first release of pingd did not have.
     func askRecent<Body>(
         _ target: String,
+        method: String? = nil,
         uploading upload: Upload? = nil,
         for type: Body.Type,
         waiting extra: Duration = .zero
     ) throws(PingctlError) -> DecodedReply<Body> {
         do throws(PingctlError) {
-            return try ask(target, uploading: upload, for: type, waiting: extra)
+            return try ask(target, method: method, uploading: upload, for: type, waiting: extra)
         } catch {
             throw error.isUnknownPath ? .outdated(server) : error
         }

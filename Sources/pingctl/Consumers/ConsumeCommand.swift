@@ -112,7 +112,7 @@ struct ConsumerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Take only messages with this topic; repeatable. (default: all messages)",
+            "A new consumer takes only this topic; repeatable. (default: all messages)",
             valueName: "name"
         )
     )

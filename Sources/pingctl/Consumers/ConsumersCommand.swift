@@ -34,7 +34,8 @@ struct ListConsumersCommand: NodeCommand {
         abstract: "Shows the consumers of the inbox, and how far they have come.",
         discussion: """
             LEASED counts the messages that a consumer has taken and not acknowledged. BEHIND \
-            counts the messages that it has not taken yet, and NEXT is the first of them.
+            counts the messages that it has not taken yet, and NEXT is the first of them. LOST \
+            counts the messages that a full inbox has deleted before the consumer acknowledged them.
 
             EXAMPLES
               pingctl consumers list
@@ -52,16 +53,23 @@ struct ListConsumersCommand: NodeCommand {
         let answer = try node.ask("/consumers", for: ConsumersBody.self)
         session.show(answer.bytes, listing: "consumers") {
             session.console.table(
-                ["NAME", "BEHIND", "LEASED", "NEXT"],
+                ["NAME", "BEHIND", "LEASED", "NEXT", "LOST", "TOPICS"],
                 answer.body.consumers.map { consumer in
                     [
                         "\(consumer.name)", "\(consumer.behind)", "\(consumer.leased)",
-                        "\(consumer.next)",
+                        "\(consumer.next)", Self.cell(lost: consumer.lost),
+                        Table.Cell(consumer.topics?.joined(separator: " ") ?? ""),
                     ]
                 }
             )
         }
         return .done
+    }
+
+    /// Blank for a node that does not count losses.
+    private static func cell(lost: UInt64?) -> Table.Cell {
+        guard let lost else { return .blank }
+        return lost == 0 ? "0" : Table.Cell("\(lost)", colour: .red)
     }
 }
 
@@ -71,7 +79,8 @@ struct ForgetConsumerCommand: GatewayCommand {
         name: "forget",
         abstract: "Removes a consumer, its place in the inbox and its leases.",
         discussion: """
-            A later consumer with this name starts from the beginning. Dead letters are kept.
+            The inbox no longer keeps messages for it. A later consumer with this name starts with \
+            the oldest stored message. Dead letters are kept.
 
             EXAMPLES
               pingctl consumers forget mailer

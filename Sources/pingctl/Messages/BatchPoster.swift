@@ -35,7 +35,7 @@ struct BatchPoster {
         let query: QueryText = QueryText([
             "timeout": order.timeout.text, "wait": order.wait,
             "durable": order.isDurable ? "true" : nil, "ttl": order.ttl?.text,
-            "follow": order.follows ? "true" : nil,
+            "follow": order.follows ? "true" : nil, "topic": order.topic,
         ])
         target = "/send/batch" + query.text
     }

@@ -55,7 +55,7 @@ struct LineTotals: APIBody {
         results += behind.prefix(Self.resultLimit - results.count)
         guard let first = behind.first else { return nil }
         let more = behind.count > 1 ? " (and \(behind.count - 1) more in its batch)" : ""
-        let reason = first.error ?? "only \(first.status) when the timeout ended"
+        let reason = first.explanation ?? "only \(first.status) when the timeout ended"
         return "line \(first.line ?? 0) to \(first.to): \(reason)\(more)"
     }
 

@@ -20,6 +20,9 @@ struct MessagesCommand: TableCommand {
             --limit N shows the newest N messages. With --after or --follow, pingctl ends after N \
             messages.
 
+            Durable messages wait in the inbox until a reader has fetched them. pingctl counts as \
+            that reader only with --after or --follow.
+
             EXAMPLES
               pingctl messages
               pingctl messages --limit 10
@@ -44,6 +47,9 @@ struct MessagesCommand: TableCommand {
         help: ArgumentHelp("Only ping/pong messages with this key.", valueName: "key")
     )
     var key: String?
+
+    @Option(help: ArgumentHelp("Only messages with this topic; repeatable.", valueName: "name"))
+    var topic: [String] = []
 
     @Flag(help: "Keep running, and show new messages as they come.")
     var follow = false
@@ -163,10 +169,10 @@ final class InboxReader {
     private let node: GatewayURL?
     private let console: Console
     private var polling: Polling
+    /// The parameters of every request; `nil` until the first.
+    private var filter: QueryText?
     /// The number of the last message that was read.
     private var place: UInt64?
-    /// How many of the newest messages are read, before `place` is known.
-    private var newest: Int?
     /// No more messages are held, and none are waited for.
     private(set) var isFinished = false
 
@@ -181,7 +187,6 @@ final class InboxReader {
         self.node = node
         self.console = console
         place = command.after
-        newest = command.newest
         let following = command.staying.reconnection(console, of: node)
         let once = Reconnection(limit: .zero, complain: console.complain)
         polling = Polling(client, command.follow ? following : once)
@@ -193,15 +198,11 @@ final class InboxReader {
     /// Returns the next page if it has come; complains of messages that are missing before it.
     func nextPage(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>? {
         if isFinished { return nil }
-        if let count = newest {
-            place = try NewestMessages(client: client, key: command.key).start(count: count)
-            newest = nil
-        }
+        var query = if let filter { filter } else { try begin() }
         let wait = command.follow ? Self.pollTimeout : nil
-        let query = QueryText([
-            "after": place.map { "\($0)" }, "limit": "\(min(limit, Self.pageLimit))",
-            "key": command.key, "wait": wait?.text,
-        ])
+        if let place { query.append("after", "\(place)") }
+        query.append("limit", "\(min(limit, Self.pageLimit))")
+        if let wait { query.append("wait", wait.text) }
         let request = client.request("/messages" + query.text, waiting: wait ?? .zero)
         let client = client
         let page = try polling.advance(request) { reply throws(PingctlError) in
@@ -217,6 +218,23 @@ final class InboxReader {
             if command.follow { polling.slowDown() } else { isFinished = true }
         }
         return page
+    }
+
+    /// Chooses the parameters of every request, and finds the place of the newest messages.
+    private func begin() throws(PingctlError) -> QueryText {
+        var query = QueryText(["key": command.key])
+        for topic in command.topic { query.append("topic", topic) }
+        if !command.follow, command.after == nil {
+            let inbox = try InboxEnd(at: client)
+            if inbox.canPeek { query.append("peek", "true") }
+            if let count = command.newest {
+                let isFiltered = command.key != nil || !command.topic.isEmpty
+                place = try NewestMessages(client: client, query: query, isFiltered: isFiltered)
+                    .start(count: count, before: inbox.next)
+            }
+        }
+        filter = query
+        return query
     }
 
     /// Which of the messages after `place` the node does not hold; `nil`: it holds all.
@@ -280,7 +298,7 @@ struct MessageTable {
         return [
             Table.Cell(String(message.seq)), time, Table.Cell(message.from ?? ""),
             Table.Cell(message.via), Table.Cell(String(message.bytes)),
-            Table.Cell(summary(of: message)),
+            Table.Cell((message.topic.map { "[\($0)] " } ?? "") + summary(of: message)),
         ]
     }
 

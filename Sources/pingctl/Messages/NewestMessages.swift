@@ -4,19 +4,19 @@ import GatewayAPI
 
 /// Finds where the newest messages of an inbox begin; the API lists the oldest first.
 struct NewestMessages {
-    /// How many messages are searched first for a key; each further search takes more.
+    /// How many messages are searched first with a filter; each further search takes more.
     private static let firstSpan: UInt64 = 1_000
     private static let growth: UInt64 = 8
 
     let client: GatewayClient
-    /// Counts only messages of the ping/pong game with this key.
-    let key: String?
+    /// The parameters of every request.
+    let query: QueryText
+    /// Whether they choose some of the messages, by a key or by topics.
+    let isFiltered: Bool
 
     /// Returns the number after which the newest `count` messages come.
-    func start(count: Int) throws(PingctlError) -> UInt64 {
-        // No message has this number, so the answer is empty and tells the next one.
-        let next = try page(after: .max).next
-        guard key != nil else { return Self.number(UInt64(count), before: next) }
+    func start(count: Int, before next: UInt64) throws(PingctlError) -> UInt64 {
+        guard isFiltered else { return Self.number(UInt64(count), before: next) }
         var span = Self.firstSpan
         while true {
             let start = Self.number(span, before: next)
@@ -49,9 +49,28 @@ struct NewestMessages {
     }
 
     private func page(after place: UInt64) throws(PingctlError) -> MessagesBody {
-        let query = QueryText([
-            "after": "\(place)", "limit": "\(InboxReader.pageLimit)", "key": key,
-        ])
+        var query = query
+        query.append("after", "\(place)")
+        query.append("limit", "\(InboxReader.pageLimit)")
         return try client.ask("/messages" + query.text, for: MessagesBody.self).body
+    }
+}
+
+/// Where the inbox of a node ends, and whether the node knows `peek`; 0.3.0 does not.
+struct InboxEnd {
+    /// The number of the next message.
+    private(set) var next: UInt64
+    private(set) var canPeek: Bool
+
+    init(at client: GatewayClient) throws(PingctlError) {
+        // No message has this number, so the answer is empty and tells the next one.
+        let target = "/messages?after=\(UInt64.max)"
+        do throws(PingctlError) {
+            next = try client.ask(target + "&peek=true", for: MessagesBody.self).body.next
+            canPeek = true
+        } catch {
+            guard case .problem(let problem) = error, problem.field == "peek" else { throw error }
+            (next, canPeek) = (try client.ask(target, for: MessagesBody.self).body.next, false)
+        }
     }
 }

@@ -40,6 +40,7 @@ struct SendCommand: NodeCommand {
               pingctl send --service api --text 'to each healthy instance'
               pingctl send --near 1 --meta role=cache --text 'to the nearest cache'
               pingctl send --to node2 --json '{"job":17}' --best-effort
+              pingctl send --to node2 --topic mail --text welcome
               pingctl send --to node2 --text pay --idempotency-key order-17
               pingctl send --to node2 --text 'when you are back' --durable --ttl 72h
               tar c notes | pingctl send --to node2 --file -
@@ -114,6 +115,11 @@ struct SendCommand: NodeCommand {
     @Flag(help: "With --durable and --owner: if the owner dies or leaves, send to the next one.")
     var follow: Bool = false
 
+    @Option(
+        help: ArgumentHelp("A topic, by which readers choose their messages.", valueName: "name")
+    )
+    var topic: String?
+
     @Flag(help: "Send each line of standard input, or of --file, as a message.")
     var lines: Bool = false
 
@@ -175,7 +181,8 @@ struct SendCommand: NodeCommand {
             wait: wait?.rawValue,
             isDurable: durable,
             ttl: ttl,
-            follows: follow
+            follows: follow,
+            topic: topic
         )
         if lines {
             var sender = LineSender(node, order, key: idempotencyKey, session)
@@ -238,6 +245,7 @@ struct SendOrderText {
     var ttl: Duration?
     /// Whether it goes to the next owner of its key, if the owner dies or leaves.
     var follows: Bool = false
+    var topic: String?
 
     /// The request's target and body.
     func request(carrying payload: Payload) -> (target: String, upload: Upload) {
@@ -249,6 +257,7 @@ struct SendOrderText {
         if isDurable { members.append("\"durable\":true") }
         if let ttl { members.append("\"ttl\":\"\(ttl.text)\"") }
         if follows { members.append("\"follow\":true") }
+        if let topic { members.append("\"topic\":" + Payload.quoted(topic)) }
         let body = "{" + (members + recipients).joined(separator: ",") + "}"
         return ("/send", .json(Array(body.utf8)))
     }
@@ -288,6 +297,7 @@ struct SendOrderText {
         if isDurable { query.append("durable", "true") }
         if let ttl { query.append("ttl", ttl.text) }
         if follows { query.append("follow", "true") }
+        if let topic { query.append("topic", topic) }
         return query
     }
 }
@@ -309,10 +319,19 @@ enum DeliveryTable {
             results.map { result in
                 [
                     "\(result.to)", Table.Cell(result.status, colour: colour(of: result.status)),
-                    "\(result.via)", "\(result.bytes)", "\(result.ms)", "\(result.error ?? "")",
+                    "\(result.via)", "\(result.bytes)", "\(result.ms)",
+                    "\(result.explanation ?? "")",
                 ]
             }
         )
+    }
+}
+
+extension RecipientResultBody {
+    /// Why the copy has failed, or what holds it up in the outbox.
+    var explanation: String? {
+        guard let reason, reason != OutboxReason.sending.rawValue else { return error }
+        return "waiting, because " + (OutboxReason(rawValue: reason)?.sentence ?? reason)
     }
 }
 

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+
+/// `pingctl outbox`: the durable messages that wait at a node.
+struct OutboxCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        name: "outbox",
+        abstract: "Shows and cancels the durable messages that wait for their recipients.",
+        discussion: """
+            The node needs pingd --data-dir.
+
+            EXAMPLES
+              pingctl outbox
+              pingctl outbox cancel web3
+            """,
+        subcommands: [ListOutboxCommand.self, CancelOutboxCommand.self],
+        defaultSubcommand: ListOutboxCommand.self
+    )
+}
+
+/// `pingctl outbox list`: GET /outbox.
+struct ListOutboxCommand: NodeCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        name: "list",
+        abstract: "Shows how many durable messages wait for each member, and why.",
+        discussion: """
+            AGE is that of the oldest message, and EXPIRES is when its --ttl ends. REASON is \
+            sending, member-away, inbox-full (the member's readers are behind) or not-confirmed \
+            (the member is alive, but cannot be reached or cannot store).
+
+            EXAMPLES
+              pingctl outbox list
+              pingctl outbox list --node web2 -o ndjson
+            """
+    )
+    static let isRelayed: Bool = true
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let answer = try node.askRecent("/outbox", for: OutboxBody.self)
+        session.show(answer.bytes, listing: "recipients") {
+            session.console.table(
+                ["TO", "MESSAGES", "BYTES", "AGE", "EXPIRES", "REASON"],
+                dispensable: [4, 2],
+                answer.body.recipients.map { recipient in
+                    let isSending = recipient.reason == OutboxReason.sending.rawValue
+                    return [
+                        "\(recipient.name)", "\(recipient.messages)", "\(recipient.bytes)",
+                        Table.Cell(ElapsedTime.text(seconds: Double(recipient.ageSeconds))),
+                        Table.Cell(time: recipient.expiresAt),
+                        Table.Cell(recipient.reason, colour: isSending ? .green : .yellow),
+                    ]
+                }
+            )
+        }
+        return .done
+    }
+}
+
+/// `pingctl outbox cancel`: DELETE /outbox/{name}.
+struct CancelOutboxCommand: NodeCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        name: "cancel",
+        abstract: "Deletes the durable messages that wait at this node for a member.",
+        discussion: """
+            Their copies fail with the code given-up. If the member is alive, those that are on \
+            their way may still arrive. pingctl forget cancels a dead member's messages at all nodes.
+
+            EXAMPLES
+              pingctl outbox cancel web3
+            """
+    )
+
+    @Argument(
+        help: ArgumentHelp("Name of the recipient.", valueName: "name"),
+        completion: MemberNames.completion
+    )
+    var name: String
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func validate() throws {
+        guard !name.isEmpty else {
+            throw ValidationError("the name is empty; give that of a member")
+        }
+    }
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let answer = try node.askRecent(
+            "/outbox/" + PercentEncoding.encode(name),
+            method: "DELETE",
+            for: CancelledBody.self,
+            waiting: .seconds(30)
+        )
+        session.show(answer.bytes) {
+            let freed = answer.body
+            return session.console.table(
+                ["TO", "CANCELLED", "BYTES"],
+                [["\(name)", "\(freed.messages)", "\(freed.bytes)"]]
+            )
+        }
+        return .done
+    }
+}
