@@ -75,7 +75,8 @@ import Testing
         try await served { served, _ in
             let key = String(repeating: #"\""#, count: bytes)
             let body = #"{"owner":"\#(key)","durable":true,"follow":true,"text":"x"}"#
-            #expect(try served.post(body).status == status)
+            let answer = try served.post(body)
+            #expect(answer.status == status)
         }
     }
 
