@@ -91,7 +91,7 @@ package struct ForgetBody: APIBody {
     package var forgotten: [String]
     /// The members that have not answered in time, sorted by name.
     package var silent: [String]
-    /// The durable messages for the member that nodes have cancelled; `nil` from an earlier release.
+    /// The member's durable messages that nodes have cancelled; `nil` from an earlier release.
     package var cancelled: [CancelledBody]?
 
     package init(name: String, forgotten: [String], silent: [String]) {

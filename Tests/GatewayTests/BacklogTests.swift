@@ -45,8 +45,8 @@ import Testing
                     "GET /messages?limit=1000&wait=30s&\(query)"
                 ).decoded()
                 try #require(!lease.messages.isEmpty && lease.lost == 0)
-                let body =
-                    #"{"consumer":"\#(lease.consumer)","seqs":\#(lease.messages.map(\.message.seq))}"#
+                let numbers = lease.messages.map(\.message.seq)
+                let body = #"{"consumer":"\#(lease.consumer)","seqs":\#(numbers)}"#
                 try #require(two.post("/messages/ack", body).status == 200)
                 texts += lease.messages.map(\.message.text)
             }
@@ -278,7 +278,8 @@ import Testing
             }
             try pair.one.sees("old")
             let message =
-                #"{"to":"old","text":"x","topic":"t","durable":true,"wait":"delivered","timeout":"60s"}"#
+                #"{"to":"old","text":"x","topic":"t","durable":true,"#
+                + #""wait":"delivered","timeout":"60s"}"#
             #expect(try pair.one.post("/send", message).status == 200)
             #expect(bodies.value == [[0, 0, 0, 1, UInt8(ascii: "x")]])
         }

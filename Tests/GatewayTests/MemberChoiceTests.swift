@@ -132,7 +132,7 @@ import Testing
         (#""owner":"k","follow":true"#, "follow"),
         (#""service":"api","durable":true,"follow":true"#, "follow"),
         (
-            #""owner":"\#(String(repeating: "k", count: 1_024))","durable":true,"follow":true"#,
+            #""owner":"\#(String(repeating: "k", count: 1_025))","durable":true,"follow":true"#,
             "follow"
         ),
     ])

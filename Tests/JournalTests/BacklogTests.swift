@@ -89,7 +89,7 @@ import Testing
             #expect(journal.statistics.backlog.unread == 500)
             try await journal.perform(.fetched([101...500, 1...100]))
             #expect(journal.statistics.backlog.unread == 0)
-            // The last page stays, for a reader that has not got its response, and pushes out no other.
+            // The last page stays for a reader without its response, and pushes out no other.
             #expect(
                 try await journal.everything().map(\.sequence) == Array(491...500)
                     + Array(991...1_000)

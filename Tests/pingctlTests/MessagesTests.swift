@@ -49,8 +49,23 @@ import Testing
         )
         #expect(outcome.errors == "")
         #expect(outcome.status == 0)
-        #expect(server.requests[0].hasPrefix("GET /messages?limit=1000 HTTP/1.1"))
-        #expect(server.requests[1].hasPrefix("GET /messages?after=3&limit=1000 HTTP/1.1"))
+        #expect(server.requests[0].hasPrefix("GET /messages?limit=1000&peek=true HTTP/1.1"))
+        #expect(server.requests[1].hasPrefix("GET /messages?after=3&limit=1000&peek=true HTTP/1.1"))
+    }
+
+    @Test func `a node that cannot peek is asked without`() throws {
+        let refusal =
+            #"{"type":"about:blank","title":"Bad Request","status":400,"detail":"Unknown.","#
+            + #""code":"invalid-request","retryable":false,"field":"peek"}"#
+        let server = try CannedServer { count, request in
+            request.contains("peek")
+                ? .json(refusal, status: "400 Bad Request")
+                : .json(Self.page(count == 1 ? [Self.first] : [], next: 2))
+        }
+        #expect(
+            try run(["-o", "ndjson"], server)
+                == .init(status: 0, output: Self.first + "\n", errors: "")
+        )
     }
 
     @Test func `pages come over one connection, and end with the limit`() throws {
@@ -83,9 +98,9 @@ import Testing
         #expect(outcome.status == 0 && outcome.errors == "")
         #expect(
             server.requests.map { $0.prefix { !$0.isNewline } } == [
-                "GET /messages?after=18446744073709551615&limit=1000 HTTP/1.1",
-                "GET /messages?after=1&limit=2 HTTP/1.1",
-                "GET /messages?after=2&limit=1 HTTP/1.1",
+                "GET /messages?after=18446744073709551615&limit=1000&peek=true HTTP/1.1",
+                "GET /messages?after=1&limit=2&peek=true HTTP/1.1",
+                "GET /messages?after=2&limit=1&peek=true HTTP/1.1",
             ]
         )
     }
@@ -101,7 +116,7 @@ import Testing
         let outcome = try run(["--limit", "1", "--key", "ping", "-o", "ndjson"], server)
         #expect(outcome == .init(status: 0, output: pings[1].1 + "\n", errors: ""))
         #expect(
-            server.requests.contains { $0.hasPrefix("GET /messages?after=6&limit=1&key=ping ") }
+            server.requests.contains { $0.hasPrefix("GET /messages?after=6&limit=1&key=ping&") }
         )
     }
 

@@ -32,9 +32,8 @@ import Testing
         #expect(
             try rows(one, send).last?.joined(separator: " ").hasSuffix("dead or has left") == true
         )
-        #expect(
-            try rows(one, "forget two").last == ["two", "one", "forgotten", "1", "(70", "bytes)"]
-        )
+        let forgotten = try TestProgram("pingctl").run(["forget", "two", "--url", one.url])
+        #expect(forgotten.errors.hasSuffix("messages for two: 1, with 70 bytes\n"))
         #expect(try rows(one, "outbox").count == 1)
     }
 

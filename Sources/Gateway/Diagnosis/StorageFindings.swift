@@ -61,7 +61,8 @@ struct StorageFindings {
                     .messagesLost,
                     .error,
                     of: node.name,
-                    "\(node.name) has deleted \(stored.unread.lost) durable messages that no reader had fetched.",
+                    "\(node.name) has deleted \(stored.unread.lost) durable messages that no "
+                        + "reader had fetched.",
                     advice: "Start their reader, or send them only to members that have one."
                 )
             )

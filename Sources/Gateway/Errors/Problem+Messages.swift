@@ -117,8 +117,8 @@ extension Problem {
     /// This node sent no message with that id, or has forgotten it.
     static func noSuchMessage(_ id: String) -> Problem {
         let detail =
-            "No message with the id \"\(id)\" is known. The node remembers the durable messages that "
-            + "wait, and the newest 10,000 results."
+            "No message with the id \"\(id)\" is known. The node remembers the durable messages "
+            + "that wait, and the newest 10,000 results."
         return Problem(.notFound, "unknown-message", detail)
     }
 

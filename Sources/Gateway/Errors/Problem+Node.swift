@@ -203,8 +203,7 @@ extension Problem {
     {
         let detail =
             "The outbox has no room for more messages to \"\(member)\": \(held.messages) "
-            + "(\(held.bytes) bytes) wait, because \(reason.sentence). Nothing was stored; see GET "
-            + "/outbox."
+            + "(\(held.bytes) bytes) wait, because \(reason.sentence). Nothing was stored."
         return Problem(.insufficientStorage, "outbox-full", detail, retry: .possible)
             .with(\.members, [member])
     }

@@ -13,8 +13,8 @@ import Wire
 /// `POST /members/{name}/forget`: removes a member that died or left from the list of every pingd.
 ///
 /// Each node removes the member from its own list, ends its search for the member, and cancels the
-/// durable messages that wait for it. In a Serf cluster all members do (`serf force-leave -prune`); elsewhere, other programs with memberlist
-/// forget the dead by themselves.
+/// durable messages that wait for it. In a Serf cluster all members forget it (`serf force-leave
+/// -prune`); elsewhere, other programs with memberlist forget the dead by themselves.
 struct ForgetRoute: Sendable {
     let access: NodeAccess
     let history: MemberHistory

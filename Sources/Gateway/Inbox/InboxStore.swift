@@ -32,7 +32,7 @@ final class InboxStore: Sendable {
     /// Messages that came together, and are stored in one operation.
     private struct Arrival: Sendable {
         let messages: [InboxMessage]
-        /// Their places in the sender's lane or outbox, by which the journal recognises repetitions.
+        /// Their places in the sender's lane or outbox, by which repetitions are recognised.
         ///
         /// Empty for packets, streams and the node's own messages, which no sender repeats.
         var positions: [StreamPosition] = []

@@ -62,7 +62,7 @@ struct MessagesRoute: Sendable {
     }
 
     private func list(_ query: MessagesQuery) -> Handling {
-        let reader = InboxReader(query, of: feed)
+        let reader = PageRequest(query, of: feed)
         let history = feed.history(for: query, after: query.after)
         // A page of the journal may have no message of the topics, and then the request waits on.
         if let history, query.topics.isEmpty || query.wait < .seconds(1) {

@@ -18,7 +18,8 @@ struct ObserverRoutes: Sendable {
         ("/send", .send), ("/send/{id}", .read), ("/broadcast", .send), ("/events/{name}", .send),
         ("/queries/{path...}", .send), ("/rpc/{path...}", .send), ("/proxy/{path...}", .send),
         ("/messages", .read), ("/messages/{path...}", .read), ("/consumers", .read),
-        ("/consumers/{name}", .operate), ("/meta", .read), ("/keys", .operate),
+        ("/outbox", .read), ("/outbox/{name}", .operate), ("/consumers/{name}", .operate),
+        ("/meta", .read), ("/keys", .operate),
         ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
     ]

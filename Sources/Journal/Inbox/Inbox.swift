@@ -165,7 +165,8 @@ extension JournalTransaction {
 
     /// The row of a topic.
     ///
-    /// Topics share 65,536 rows, since senders can make up any number of them. So a reader may be told of a gap that is another topic's.
+    /// Topics share 65,536 rows, since senders can make up any number of them. So a reader may be
+    /// told of a gap that is another topic's.
     private static func bucket(of topic: String) -> StoredValue {
         var hash = FNVHash()
         hash.add(topic.utf8)

@@ -203,8 +203,8 @@ extension JournalTransaction {
 
     /// Returns the next segment that no reader needs and that must go, and how much must go.
     ///
-    /// Durable messages and others have `JournalLimits.recent` each. Otherwise a reader that catches
-    /// up on durable ones would push out the others that it has not come to yet.
+    /// Durable messages and others have `JournalLimits.recent` each. Otherwise a reader that
+    /// catches up on durable ones would push out the others that it has not come to yet.
     private func surplus() throws(StorageFailure) -> (Segment, excess: Amount)? {
         let (all, fetched) = (state.messages.amount, state.backlog.fetched)
         let recent = all - state.backlog.total - fetched

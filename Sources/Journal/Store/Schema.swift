@@ -118,8 +118,8 @@ enum Schema {
             versions BLOB NOT NULL, cause BLOB
         ) STRICT, WITHOUT ROWID;
         """,
-        // Keeps what is owed, with topics, in segments and in ranges of leases. Each earlier message
-        // is a segment, and each earlier lease a range; the first transactions review their holds.
+        // Keeps what is owed, with topics, in segments and in ranges of leases. Each earlier
+        // message is a segment, and each earlier lease a range; later writes review their holds.
         """
         ALTER TABLE inbox ADD COLUMN count INTEGER NOT NULL DEFAULT 1;
         CREATE TABLE segment (

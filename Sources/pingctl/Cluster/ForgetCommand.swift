@@ -13,8 +13,8 @@ struct ForgetCommand: NodeCommand {
             --keep-dead, --keep-left). A member that returns is listed again. The history is kept. \
             In a Serf cluster, Serf's agents remove the member too.
 
-            Each node also deletes the durable messages that wait for the member; CANCELLED counts \
-            them.
+            Each node also deletes the durable messages that wait for the member. pingctl says on \
+            standard error how many they were.
 
             A member that is alive is not removed: exit code 1. Nodes that do not respond in time \
             are shown as silent, with exit code 2; they may list the member for longer.
@@ -38,7 +38,7 @@ struct ForgetCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        var table = Table(header: ["MEMBER", "NODE", "STATUS", "CANCELLED"], for: session.console)
+        var table = Table(header: ["MEMBER", "NODE", "STATUS"], for: session.console)
         var (forgotten, refused, silent) = (0, 0, 0)
         for name in names {
             do throws(PingctlError) {
@@ -51,6 +51,12 @@ struct ForgetCommand: NodeCommand {
                 session.show(answer.bytes) {
                     let rows = Self.rows(answer.body)
                     return forgotten == 0 ? table.rendered(rows) : table.continued(rows)
+                }
+                for freed in answer.body.cancelled ?? [] {
+                    session.console.complain(
+                        "\(freed.node) has cancelled its durable messages for \(name): "
+                            + "\(freed.messages), with \(freed.bytes) bytes"
+                    )
                 }
                 forgotten += 1
                 silent += answer.body.silent.count
@@ -66,14 +72,10 @@ struct ForgetCommand: NodeCommand {
 
     private static func rows(_ answer: ForgetBody) -> [[Table.Cell]] {
         answer.forgotten.map { node in
-            let freed = answer.cancelled?.first { $0.node == node }
-            return [
-                "\(answer.name)", "\(node)", Table.Cell("forgotten", colour: .green),
-                freed.map { "\($0.messages) (\($0.bytes) bytes)" } ?? .blank,
-            ]
+            ["\(answer.name)", "\(node)", Table.Cell("forgotten", colour: .green)]
         }
             + answer.silent.map { node in
-                ["\(answer.name)", "\(node)", Table.Cell("silent", colour: .yellow), .blank]
+                ["\(answer.name)", "\(node)", Table.Cell("silent", colour: .yellow)]
             }
     }
 }

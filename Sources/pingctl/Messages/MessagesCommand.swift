@@ -169,10 +169,11 @@ final class InboxReader {
     private let node: GatewayURL?
     private let console: Console
     private var polling: Polling
-    /// The parameters of every request; `nil` until the first.
-    private var filter: QueryText?
+    private var filter: MessageFilter
     /// The number of the last message that was read.
     private var place: UInt64?
+    /// How many of the newest messages are read, before `place` is known.
+    private var newest: Int?
     /// No more messages are held, and none are waited for.
     private(set) var isFinished = false
 
@@ -187,6 +188,9 @@ final class InboxReader {
         self.node = node
         self.console = console
         place = command.after
+        newest = command.newest
+        let isPeeking = !command.follow && command.after == nil
+        filter = MessageFilter(key: command.key, topics: command.topic, isPeeking: isPeeking)
         let following = command.staying.reconnection(console, of: node)
         let once = Reconnection(limit: .zero, complain: console.complain)
         polling = Polling(client, command.follow ? following : once)
@@ -197,13 +201,28 @@ final class InboxReader {
 
     /// Returns the next page if it has come; complains of messages that are missing before it.
     func nextPage(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>? {
-        if isFinished { return nil }
-        var query = if let filter { filter } else { try begin() }
+        guard !isFinished else { return nil }
+        do throws(PingctlError) {
+            return try poll(limit: limit)
+        } catch .problem(let problem) where filter.isPeeking && problem.field == "peek" {
+            // Releases before 0.4.0 lack the parameter, and keep no message for a reader anyway.
+            filter.isPeeking = false
+            polling = Polling(client, Reconnection(limit: .zero, complain: console.complain))
+            return try poll(limit: limit)
+        } catch {
+            throw error
+        }
+    }
+
+    private func poll(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>?
+    {
+        if let count = newest {
+            place = try NewestMessages(client: client, filter: filter).start(count: count)
+            newest = nil
+        }
         let wait = command.follow ? Self.pollTimeout : nil
-        if let place { query.append("after", "\(place)") }
-        query.append("limit", "\(min(limit, Self.pageLimit))")
-        if let wait { query.append("wait", wait.text) }
-        let request = client.request("/messages" + query.text, waiting: wait ?? .zero)
+        let target = filter.target(after: place, limit: min(limit, Self.pageLimit), wait: wait)
+        let request = client.request(target, waiting: wait ?? .zero)
         let client = client
         let page = try polling.advance(request) { reply throws(PingctlError) in
             try client.answer(to: reply, for: MessagesBody.self)
@@ -218,23 +237,6 @@ final class InboxReader {
             if command.follow { polling.slowDown() } else { isFinished = true }
         }
         return page
-    }
-
-    /// Chooses the parameters of every request, and finds the place of the newest messages.
-    private func begin() throws(PingctlError) -> QueryText {
-        var query = QueryText(["key": command.key])
-        for topic in command.topic { query.append("topic", topic) }
-        if !command.follow, command.after == nil {
-            let inbox = try InboxEnd(at: client)
-            if inbox.canPeek { query.append("peek", "true") }
-            if let count = command.newest {
-                let isFiltered = command.key != nil || !command.topic.isEmpty
-                place = try NewestMessages(client: client, query: query, isFiltered: isFiltered)
-                    .start(count: count, before: inbox.next)
-            }
-        }
-        filter = query
-        return query
     }
 
     /// Which of the messages after `place` the node does not hold; `nil`: it holds all.

@@ -9,14 +9,15 @@ struct NewestMessages {
     private static let growth: UInt64 = 8
 
     let client: GatewayClient
-    /// The parameters of every request.
-    let query: QueryText
-    /// Whether they choose some of the messages, by a key or by topics.
-    let isFiltered: Bool
+    let filter: MessageFilter
 
     /// Returns the number after which the newest `count` messages come.
-    func start(count: Int, before next: UInt64) throws(PingctlError) -> UInt64 {
-        guard isFiltered else { return Self.number(UInt64(count), before: next) }
+    func start(count: Int) throws(PingctlError) -> UInt64 {
+        // No message has this number, so the answer is empty and tells the next one.
+        let next = try page(after: .max).next
+        guard filter.key != nil || !filter.topics.isEmpty else {
+            return Self.number(UInt64(count), before: next)
+        }
         var span = Self.firstSpan
         while true {
             let start = Self.number(span, before: next)
@@ -49,28 +50,27 @@ struct NewestMessages {
     }
 
     private func page(after place: UInt64) throws(PingctlError) -> MessagesBody {
-        var query = query
-        query.append("after", "\(place)")
-        query.append("limit", "\(InboxReader.pageLimit)")
-        return try client.ask("/messages" + query.text, for: MessagesBody.self).body
+        let target = filter.target(after: place, limit: InboxReader.pageLimit)
+        return try client.ask(target, for: MessagesBody.self).body
     }
 }
 
-/// Where the inbox of a node ends, and whether the node knows `peek`; 0.3.0 does not.
-struct InboxEnd {
-    /// The number of the next message.
-    private(set) var next: UInt64
-    private(set) var canPeek: Bool
+/// Which messages of an inbox are wanted.
+struct MessageFilter {
+    /// Only messages of the ping/pong game with this key.
+    let key: String?
+    /// Only messages with one of these topics, unless it is empty.
+    let topics: [String]
+    /// Whether durable messages go on waiting for their reader.
+    var isPeeking: Bool
 
-    init(at client: GatewayClient) throws(PingctlError) {
-        // No message has this number, so the answer is empty and tells the next one.
-        let target = "/messages?after=\(UInt64.max)"
-        do throws(PingctlError) {
-            next = try client.ask(target + "&peek=true", for: MessagesBody.self).body.next
-            canPeek = true
-        } catch {
-            guard case .problem(let problem) = error, problem.field == "peek" else { throw error }
-            (next, canPeek) = (try client.ask(target, for: MessagesBody.self).body.next, false)
-        }
+    /// The target of a request for one page.
+    func target(after place: UInt64?, limit: Int, wait: Duration? = nil) -> String {
+        var query = QueryText([
+            "after": place.map { "\($0)" }, "limit": "\(limit)", "key": key, "wait": wait?.text,
+            "peek": isPeeking ? "true" : nil,
+        ])
+        for topic in topics { query.append("topic", topic) }
+        return "/messages" + query.text
     }
 }

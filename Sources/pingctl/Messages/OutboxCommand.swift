@@ -71,7 +71,8 @@ struct CancelOutboxCommand: NodeCommand {
         abstract: "Deletes the durable messages that wait at this node for a member.",
         discussion: """
             Their copies fail with the code given-up. If the member is alive, those that are on \
-            their way may still arrive. pingctl forget cancels a dead member's messages at all nodes.
+            their way may still arrive. pingctl forget cancels a dead member's messages at all \
+            nodes.
 
             EXAMPLES
               pingctl outbox cancel web3

@@ -36,7 +36,7 @@ enum ProblemAdvice {
         "node-stopped": "ask another node with --url",
         "not-found": "update pingd, or check --url",
         "not-permitted": "use a token that permits it, with --token-file",
-        "outbox-full": "see with pingctl members which recipients are away",
+        "outbox-full": "see pingctl outbox",
         "only-observing": "ask a node that is a member, with --url",
         "payload-too-large": "send less data",
         "proxy-not-allowed": "see pingd --proxy-methods and --proxy-path on that node",
@@ -73,7 +73,7 @@ enum ProblemAdvice {
     private static let clear: Set = [
         "already-answered", "answer-too-large", "keyring-full", "keys-changed", "member-too-old",
         "members-cut-off", "no-journal", "not-encrypted", "primary-key", "tls-required",
-        "too-many-consumers", "service-not-http",
+        "too-many-consumers", "service-not-http", "consumer-topics-differ",
     ]
     /// Members of a request, and the options that set them.
     private static let options = [

@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// It reads from memory while it keeps up. After a burst, memory lacks its next messages; then it
 /// asks the journal in a task, so that it reports no gap for messages that are stored.
-final class InboxReader: Sendable {
+final class PageRequest: Sendable {
     private enum Progress: Sendable {
         /// Can go to asking.
         case idle
