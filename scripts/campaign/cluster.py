@@ -14,10 +14,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from forwarder import Forwarder
+
 # What a request to a node raises if the node is down, or ends meanwhile.
 NO_ANSWER = (OSError, http.client.HTTPException, ValueError)
 # Shorter than the default, so that an absence of seconds stands for one of minutes.
 GOSSIP_TO_THE_DEAD_SECONDS = 2
+# A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
+HEALING_SECONDS = 150
+GOSSIP_PORT = 7946
 
 
 @dataclass(frozen=True)
@@ -64,6 +69,9 @@ def until(seconds: float, holds: Callable[[], Any]) -> bool:
 class Node:
     def __init__(self, number: int, cluster: "Cluster") -> None:
         self.name = f"node{number}"
+        self.address = f"10.77.0.{number}"
+        # The other nodes have only a late first reader.
+        self.has_consumers = cluster.variant.has_data and number % 2 == 0
         self.port = f"{cluster.switch}p{number}"
         self.socket = cluster.folder / f"{self.name}.sock"
         self.application = cluster.folder / f"{self.name}.app"
@@ -75,21 +83,20 @@ class Node:
             ["unshare", "--net", "sh", "-c", "echo; exec cat"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.host.stdout.readline()
-        inside = ["nsenter", f"--net=/proc/{self.host.pid}/ns/net"]
+        self.inside = ["nsenter", f"--net=/proc/{self.host.pid}/ns/net"]
         ip("link", "add", "name", self.port, "type", "veth",
            "peer", "name", "eth0", "netns", str(self.host.pid))
         ip("link", "set", "dev", self.port, "master", cluster.switch, "up")
-        for words in (["address", "add", f"10.77.0.{number}/24", "dev", "eth0"],
+        for words in (["address", "add", f"{self.address}/24", "dev", "eth0"],
                       ["link", "set", "dev", "lo", "up"], ["link", "set", "dev", "eth0", "up"]):
-            subprocess.run([*inside, "ip", *words], check=True)
+            subprocess.run([*self.inside, "ip", *words], check=True)
         others = [f"10.77.0.{other}" for other in range(1, Cluster.SIZE + 1) if other != number]
         self.command = [
-            *inside, str(cluster.programs / "pingd"), "--name", self.name,
-            "--bind", f"10.77.0.{number}:7946", "--http", f"unix:{self.socket}",
+            *self.inside, str(cluster.programs / "pingd"), "--name", self.name,
+            "--bind", f"{self.address}:{GOSSIP_PORT}", "--http", f"unix:{self.socket}",
             "--join", ",".join(others), "--keyring", str(self.keyring), "--profile", "local",
             "--gossip-to-the-dead-time", f"{GOSSIP_TO_THE_DEAD_SECONDS}s",
-            "--push-pull-interval", "3s", "--inbox-messages", "1000000",
-            "--service", f"api=unix:{self.application}",
+            "--push-pull-interval", "3s", "--service", f"api=unix:{self.application}",
             *(["--serf"] if cluster.variant.has_serf else []),
             *(["--data-dir", str(cluster.folder / self.name)] if cluster.variant.has_data else []),
         ]
@@ -141,6 +148,8 @@ class Cluster:
             ip("link", "add", "name", switch, "up", "type", "bridge")
         self.nodes = [Node(number, self) for number in range(1, self.SIZE + 1)]
         self.names = {node.name for node in self.nodes}
+        self.forwarded = self.nodes[-1]
+        self.forwarder = Forwarder(self.forwarded.inside, self.forwarded.address, GOSSIP_PORT)
         key = base64.b64encode(os.urandom(32)).decode()
         for node in self.nodes:
             node.keyring.write_text(json.dumps([key]))
@@ -159,6 +168,7 @@ class Cluster:
             node.ask("GET", "/readyz")[0] == 200 and node.states() == alive for node in self.nodes)
 
     def close(self) -> None:
+        self.forwarder.close()
         for node in self.nodes:
             if node.is_running:
                 node.end(signal.SIGKILL)

@@ -3,11 +3,15 @@
 
 import random
 import signal
+import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
-from cluster import GOSSIP_TO_THE_DEAD_SECONDS, Cluster, Node, until
+from cluster import GOSSIP_TO_THE_DEAD_SECONDS, HEALING_SECONDS, Cluster, Node, until
+
+# Begins a burst from one node to another. The thread, if there is one, ends when it is stored.
+Burst = Callable[[Node, Node], threading.Thread | None]
 
 
 @dataclass
@@ -19,8 +23,10 @@ class Episode:
     # By the name of a node: when its process had ended.
     ended: dict[str, float] = field(default_factory=dict)
     killed: set[str] = field(default_factory=set)
-    # Nodes that were frozen or cut off.
+    # Nodes that were frozen or cut off, or whose forwarder hung up.
     unreachable: set[str] = field(default_factory=set)
+    # Nodes that got a burst, which has more messages than a node keeps events.
+    flooded: set[str] = field(default_factory=set)
 
     def is_spared(self, name: str) -> bool:
         return name not in self.ended and name not in self.unreachable
@@ -29,8 +35,8 @@ class Episode:
 class Faults:
     """Draws faults from a seed. Each method begins one, and returns the function that ends it."""
 
-    def __init__(self, cluster: Cluster, seed: str) -> None:
-        self.cluster = cluster
+    def __init__(self, cluster: Cluster, seed: str, burst: Burst) -> None:
+        self.cluster, self.burst = cluster, burst
         self.chance = random.Random(seed)
         self.episode = Episode()
         self.kinds = self.deal()
@@ -39,9 +45,25 @@ class Faults:
         """Each kind once before any comes again, so that a short run has most of them."""
         while True:
             kinds = [self.kill, self.stop, self.freeze, self.cut, self.split, self.fail_power,
-                     self.restart_cut_off]
+                     self.restart_cut_off, self.hang_up]
             self.chance.shuffle(kinds)
             yield from kinds
+
+    def run_forwarded(self, episode: Episode) -> None:
+        """Kills the node behind the forwarder, with a burst for it; later the forwarder hangs up.
+
+        Every campaign has this episode, because a short one would seldom draw it.
+        """
+        self.episode = episode
+        node = self.cluster.forwarded
+        start = self.kill(node)
+        self.store_burst(self.chance.choice(self.others(node)), node)
+        time.sleep(3)
+        start()
+        until(HEALING_SECONDS, self.cluster.is_whole)
+        forward = self.hang_up(node)
+        time.sleep(2)
+        forward()
 
     def run(self, episode: Episode, meanwhile: Callable[[], None]) -> None:
         """Causes one fault or two; `meanwhile` may be called before they end."""
@@ -50,7 +72,13 @@ class Faults:
         is_double, is_long, is_busy = (self.chance.random() < share for share in (0.3, 0.7, 0.5))
         other = self.chance.choice([self.kill, self.stop, self.freeze])
         seconds = self.chance.uniform(0, 3) + (8 + GOSSIP_TO_THE_DEAD_SECONDS if is_long else 0)
+        third = self.chance.choice(self.others(first, second))
+        burst = self.chance.choice(["to", "from", "while away", "while away", "", "", ""])
+        drops = self.chance.random() < 0.5
         time.sleep(self.chance.uniform(0.5, 1.5))
+        if burst in ("to", "from"):
+            self.burst(*((third, first) if burst == "to" else (first, third)))
+        time.sleep(self.chance.uniform(0, 1))
         for node in self.chance.sample(self.cluster.nodes, 2):
             node.send(signal.SIGHUP)
         kind = next(self.kinds)
@@ -58,13 +86,25 @@ class Faults:
         if is_double and kind != self.fail_power:
             endings.append(other(second))
         episode.words.append(f"for {seconds:.1f} s")
+        if burst == "while away":
+            self.store_burst(third, first)
         time.sleep(seconds)
+        if drops:
+            episode.words.append("connections of the forwarder dropped")
+            self.cluster.forwarder.command("drop")
         if is_busy:
             meanwhile()
         self.chance.shuffle(endings)
         for end in endings:
             end()
             time.sleep(self.chance.uniform(0, 1.5))
+
+    def others(self, *nodes: Node) -> list[Node]:
+        return [node for node in self.cluster.nodes if node not in nodes]
+
+    def store_burst(self, sender: Node, recipient: Node) -> None:
+        if sending := self.burst(sender, recipient):
+            sending.join()
 
     def end(self, node: Node, number: signal.Signals) -> None:
         node.end(number)
@@ -94,8 +134,15 @@ class Faults:
         self.cluster.cut(node, True)
         return lambda: self.cluster.cut(node, False)
 
+    def hang_up(self, _: Node) -> Callable[[], None]:
+        """Has the forwarder lose its connections and close new ones, although its node runs."""
+        self.episode.words.append("the forwarder hangs up")
+        self.episode.unreachable.add(self.cluster.forwarded.name)
+        self.cluster.forwarder.command("hang-up")
+        return lambda: self.cluster.forwarder.command("forward")
+
     def split(self, node: Node) -> Callable[[], None]:
-        partner = self.chance.choice([other for other in self.cluster.nodes if other is not node])
+        partner = self.chance.choice(self.others(node))
         first, second = self.cut(node), self.cut(partner)
         return lambda: (first(), second())
 

@@ -17,18 +17,18 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from cluster import NO_ANSWER, Cluster, Variant, until
+from backlog import Bursts, Consumption
+from cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Variant, until
 from faults import Episode, Faults
 from promises import (
     Broadcasts, Calls, ConfirmedBatches, ConfirmedMessages, DurableBatches, DurableMessages, Events,
     Keys, MemberLists, Promise)
 from readers import Handler, StreamReader
+from recovery import Recovery
 from services import FollowingMessages, ServiceRequests
 
 VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
-# A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
-HEALING_SECONDS = 150
-SHOWN_VIOLATIONS = 3
+SHOWN_VIOLATIONS = 5
 
 
 class Campaign:
@@ -36,16 +36,18 @@ class Campaign:
 
     def __init__(self, cluster: Cluster, seed: int) -> None:
         self.cluster = cluster
-        self.faults = Faults(cluster, f"{seed} {cluster.variant}")
-        readers = {node.name: StreamReader(node) for node in cluster.nodes}
+        readers = {node.name: StreamReader(cluster, node) for node in cluster.nodes}
+        bursts = Bursts(cluster, readers)
+        self.faults = Faults(cluster, f"{seed} {cluster.variant}", bursts.start)
+        self.consumption = Consumption(cluster, readers, bursts, f"{seed} {cluster.variant}")
         self.handler = Handler(cluster, cluster.nodes[0])
         self.lists, self.keys = MemberLists(cluster, readers), Keys(cluster, readers)
         self.events = Events(cluster, readers, self.handler)
         self.promises: list[Promise] = [
             kind(cluster, readers)
             for kind in (ConfirmedMessages, DurableMessages, ConfirmedBatches, DurableBatches,
-                         Broadcasts, Calls, ServiceRequests, FollowingMessages)
-        ] + [self.events, self.lists, self.keys]
+                         Broadcasts, Calls, ServiceRequests, FollowingMessages, Recovery)
+        ] + [self.events, self.lists, self.keys, bursts, self.consumption]
         self.episodes = self.failures = 0
 
     def say(self, text: str) -> None:
@@ -66,9 +68,14 @@ class Campaign:
             promise.is_active.clear()
         for promise in self.promises:
             promise.wait_for_requests()
+        for promise in self.promises if has_healed else ():
+            promise.complete()
         # After a first failure the campaign has failed anyway, and need not wait so long.
-        until(20 if self.failures else HEALING_SECONDS, lambda: not self.violations())
-        violations = self.violations() if has_healed else {"cluster": ["it has not healed"]}
+        seconds = 20 if self.failures else HEALING_SECONDS
+        violations = {"cluster": ["it has not healed"]}
+        if has_healed:
+            # A second look after a success could meet a suspicion that a busy machine has caused.
+            violations = {} if until(seconds, lambda: not self.violations()) else self.violations()
         self.episodes += 1
         self.failures += bool(violations)
         for name, found in violations.items():
@@ -87,16 +94,18 @@ class Campaign:
         end = time.monotonic() + seconds
         # Without faults, so that each reader has begun, and has heard of each sender.
         goes_on = self.run_episode(lambda episode: episode.words.append("no fault"))
+        goes_on = goes_on and self.run_episode(self.faults.run_forwarded)
         while goes_on:
             goes_on = self.run_episode(lambda episode: self.faults.run(episode, self.keys.rotate))
             goes_on = goes_on and time.monotonic() < end
-        counts = ", ".join(f"{promise.count} {promise.name}" for promise in self.promises)
+        counts = ", ".join(promise.summary() for promise in self.promises)
         self.say(f"{self.episodes} episodes, {self.failures} with a broken promise; {counts}")
         return self.failures == 0
 
     def close(self) -> None:
         for process in (self.handler.process, self.lists.process):
             process.kill()
+        self.consumption.close()
 
 
 def run_variant(number: int, options: argparse.Namespace) -> None:

@@ -70,6 +70,12 @@ class Promise:
             with lock:
                 pass
 
+    def complete(self) -> None:
+        """Finishes what the episode has begun, after the faults and the requests have ended."""
+
+    def summary(self) -> str:
+        return f"{self.count} {self.name}"
+
     def requests(self, node: Node, order: Accepted) -> list[Accepted]:
         """What the node has accepted of the requests that are made for one order."""
         return [order] if self.request(node, order) else []
@@ -94,33 +100,21 @@ class Promise:
 class ConfirmedMessages(Promise):
     name = "confirmed"
 
-    def __init__(self, cluster: Cluster, readers: dict[str, StreamReader]) -> None:
-        self.inboxes: dict[str, list[str]] = {name: [] for name in cluster.names}
-        self.read = dict.fromkeys(cluster.names, 0)
-        super().__init__(cluster, readers)
-
     def request(self, node: Node, order: Accepted) -> bool:
         body = {"to": order.recipient, "text": order.text, "wait": "delivered", "timeout": "2s"}
-        status, answer = node.ask("POST", "/send", body)
-        return status == 200 and answer["results"][0]["status"] == "delivered"
+        return node.ask("POST", "/send", body)[0] == 200
 
-    def inbox(self, node: Node) -> list[str]:
-        while page := node.ask(
-                "GET", f"/messages?after={self.read[node.name]}&limit=1000")[1]["messages"]:
-            self.inboxes[node.name] += [message["text"] for message in page]
-            self.read[node.name] = page[-1]["seq"]
-        return self.inboxes[node.name]
+    def inboxes(self) -> dict[str, list[str]]:
+        return {name: reader.inbox.read(self.name) for name, reader in self.readers.items()}
 
     def violations(self) -> Iterator[str]:
-        for node in self.cluster.nodes:
-            inbox = self.inbox(node)
+        for name, inbox in self.inboxes().items():
             texts = set(inbox)
-            if self.may_forget(node.name):
-                continue
+            forgotten = self.episode.ended[name] if self.may_forget(name) else 0
             yield from (f"{text} came twice" for text in self.repeated(inbox))
             for order in self.accepted:
-                if order.recipient == node.name and order.text not in texts:
-                    yield f"{order.text} is not at {node.name}"
+                if order.recipient == name and order.at > forgotten and order.text not in texts:
+                    yield f"{order.text} is not at {name}"
 
 
 class DurableMessages(ConfirmedMessages):
@@ -144,7 +138,7 @@ class DurableMessages(ConfirmedMessages):
 
     def violations(self) -> Iterator[str]:
         yield from super().violations()
-        for name, inbox in self.inboxes.items():
+        for name, inbox in self.inboxes().items():
             yield from (f"{text} came late at {name}" for text in overtaken(inbox, self.accepted))
 
 
@@ -170,13 +164,11 @@ class ConfirmedBatches(ConfirmedMessages):
         if status not in (200, 202):
             return []
         behind = {result["line"] for result in answer["results"]}
-        reached = [message for line, message in enumerate(messages, 1) if line not in behind]
-        # Without a lane, a line is as far as it can come when it is sent.
-        return reached if len(reached) == answer["delivered"] else []
+        return [message for line, message in enumerate(messages, 1) if line not in behind]
 
     def violations(self) -> Iterator[str]:
         yield from super().violations()
-        for name, inbox in self.inboxes.items():
+        for name, inbox in self.inboxes().items():
             yield from (f"{text} came late at {name}" for text in overtaken(inbox, self.accepted))
 
 
@@ -199,7 +191,7 @@ class DurableBatches(DurableMessages):
 
     def violations(self) -> Iterator[str]:
         yield from super().violations()
-        arrived = set().union(*self.inboxes.values())
+        arrived = set().union(*self.inboxes().values())
         for texts in self.unclear:
             if texts & arrived and texts - arrived:
                 yield f"{min(texts - arrived)} is missing, but others of its batch have arrived"
@@ -225,13 +217,14 @@ class Broadcasts(Promise):
 
     def violations(self) -> Iterator[str]:
         for name, reader in self.readers.items():
+            messages = reader.inbox.read(self.name) if self.variant.has_data else reader.messages
             if not self.may_forget(name):
-                yield from (f"{text} came twice" for text in self.repeated(reader.messages))
-            texts = set(reader.messages)
+                yield from (f"{text} came twice" for text in self.repeated(messages))
+            texts = set(messages)
             for order in self.accepted:
                 is_owed = (
                     name != order.sender and all(map(self.episode.is_spared, (name, order.sender)))
-                    and not self.readers[order.sender].has_lost(name, self.episode.begun))
+                    and not self.readers[order.sender].has_lost(name, self.episode))
                 if is_owed and order.text not in texts:
                     yield f"{order.text} is not at {name}"
 
@@ -267,7 +260,7 @@ class Events(Promise):
                 late = overtaken(events[checked:], self.accepted)
                 yield from (f"{reader.name} got {text} late" for text in late)
             for order in self.accepted:
-                if order.text in seen or self.may_vanish(order):
+                if order.text in seen or self.may_vanish(order) or reader.is_overrun(self.episode):
                     continue
                 if not self.may_be_lost(order, reader.node):
                     yield f"{reader.name} did not get {order.text}"
@@ -291,7 +284,7 @@ class Events(Promise):
         if order.at < episode.ended.get(receiver, 0):
             return True
         is_away = (not episode.is_spared(receiver) or order.sender in episode.unreachable
-                   or self.readers[order.sender].has_lost(receiver, episode.begun))
+                   or self.readers[order.sender].has_lost(receiver, episode))
         if self.is_lost_with_sender(order):
             return order.sender in episode.killed or is_away
         return self.may_forget(order.sender) and is_away
@@ -385,7 +378,7 @@ class MemberLists(Promise):
     def may_lack(self, name: str) -> bool:
         begun = self.episode.begun
         if not self.may_forget(self.node):
-            return self.readers[self.node].has_lost(name, begun)
+            return self.readers[self.node].has_lost(name, self.episode)
         # Such a node learns only the members that are alive for the member that it joins.
         return any(reader.doubts.get(name, 0) >= begun for reader in self.readers.values())
 

@@ -8,6 +8,8 @@ import time
 from typing import Any
 
 from cluster import NO_ANSWER, Cluster, Node, UnixConnection
+from faults import Episode
+from inbox import Inbox
 
 
 def in_background(work: Any, *arguments: Any) -> None:
@@ -33,15 +35,25 @@ class Reader:
     def has_gap(self, since: float) -> bool:
         return bool(self.gaps) and self.gaps[-1] >= since
 
-    def has_lost(self, member: str, since: float) -> bool:
-        return any(at >= since and name == member for at, name in self.losses)
+    def is_overrun(self, episode: Episode) -> bool:
+        """Whether a burst has displaced events at the node, and the reader was told of a gap."""
+        return self.node in episode.flooded and self.has_gap(episode.begun)
+
+    def has_lost(self, member: str, episode: Episode) -> bool:
+        """Whether the node may have said in this episode that the member is dead or has left."""
+        return self.is_overrun(episode) or any(
+            at >= episode.begun and name == member for at, name in self.losses)
 
 
 class StreamReader(Reader):
-    """Follows GET /events, and resumes behind the last id."""
+    """Follows GET /events, and resumes behind the last id. Also has the node's inbox."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, cluster: Cluster, node: Node) -> None:
         super().__init__(node, "reader")
+        self.inbox = Inbox(node)
+        # A message in the stream counts as fetched, and a journal then need not keep it.
+        self.path = "/events?types=user-event,member-suspect,member-dead,member-leave" + (
+            "" if cluster.variant.has_data else ",message")
         self.last = "0"
         in_background(self.follow, node)
 
@@ -49,7 +61,7 @@ class StreamReader(Reader):
         while True:
             connection = UnixConnection(node.socket)
             try:
-                connection.request("GET", "/events", headers={"Last-Event-ID": self.last})
+                connection.request("GET", self.path, headers={"Last-Event-ID": self.last})
                 block: dict[str, str] = {}
                 for line in connection.getresponse():
                     if line != b"\n":

@@ -100,7 +100,7 @@ class FollowingMessages(DurableMessages):
         return self.store(node, "/send", body, order.text)
 
     def violations(self) -> Iterator[str]:
-        inboxes = [self.inbox(node) for node in self.cluster.nodes]
+        inboxes = self.inboxes().values()
         for inbox in inboxes:
             yield from (f"{text} came twice to one member" for text in self.repeated(inbox))
         arrived = set().union(*inboxes)
