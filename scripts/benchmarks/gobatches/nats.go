@@ -18,10 +18,11 @@ type natsPair struct {
 	mode     string
 	from, to *nats.Conn
 	streams  nats.JetStreamContext
+	payloads [variants][batchSize][]byte
 }
 
 func newNATS(mode, from, to string) *natsPair {
-	pair := &natsPair{mode: mode, from: connect(from), to: connect(to)}
+	pair := &natsPair{mode: mode, from: connect(from), to: connect(to), payloads: notes()}
 	if mode == "read" {
 		return pair
 	}
@@ -59,11 +60,11 @@ func connect(address string) (connection *nats.Conn) {
 	return connection
 }
 
-func (n *natsPair) send() {
-	data := []byte(payload)
+func (n *natsPair) send(number int) {
+	payloads := &n.payloads[number%variants]
 	if n.mode == "read" {
 		for i := 0; i < batchSize; i++ {
-			must(n.from.Publish(n.mode, data))
+			must(n.from.Publish(n.mode, payloads[i]))
 		}
 		must(n.from.Flush())
 		return
@@ -71,7 +72,7 @@ func (n *natsPair) send() {
 	futures := make([]nats.PubAckFuture, batchSize)
 	for i := range futures {
 		var err error
-		futures[i], err = n.streams.PublishAsync(n.mode, data)
+		futures[i], err = n.streams.PublishAsync(n.mode, payloads[i])
 		must(err)
 	}
 	for _, future := range futures {

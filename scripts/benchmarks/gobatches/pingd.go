@@ -8,7 +8,6 @@ import (
 	"log"
 	"net/http"
 	"strconv"
-	"strings"
 )
 
 // Requests of one consumer at once, so that its leases and acknowledgements share commits.
@@ -16,20 +15,19 @@ const consumers = 4
 
 type pingd struct {
 	mode, target, peer string
-	batch              []byte
+	batches            [variants][]byte
 	client             http.Client
 }
 
-func newPingd(mode, from, to string) *pingd {
+func newPingd(mode, shape, from, to string) *pingd {
 	query := "wait=delivered&timeout=60s"
 	if mode == "durable" {
 		query += "&durable=true"
 	}
-	line := `{"to":"peer","text":"` + payload + `"}` + "\n"
 	return &pingd{
 		mode: mode, target: "http://" + from + "/send/batch?" + query, peer: "http://" + to,
-		batch:  []byte(strings.Repeat(line, batchSize)),
-		client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}},
+		batches: batches(shape),
+		client:  http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}},
 	}
 }
 
@@ -63,8 +61,8 @@ func expect(body []byte, text string) {
 	}
 }
 
-func (p *pingd) send() {
-	body := p.ask(p.target, "application/x-ndjson", p.batch, new(bytes.Buffer))
+func (p *pingd) send(number int) {
+	body := p.ask(p.target, "application/x-ndjson", p.batches[number%variants], new(bytes.Buffer))
 	expect(body, fmt.Sprintf(`"delivered":%d,`, batchSize))
 }
 
@@ -90,7 +88,7 @@ func (p *pingd) read(report func(int)) bool {
 		must(err)
 		go p.follow(next-1, report)
 	case "consumed":
-		p.ask(p.peer+"/messages?consumer=bench&start=next", "", nil, new(bytes.Buffer))
+		p.register()
 		for i := 0; i < consumers; i++ {
 			go p.consume(report)
 		}
@@ -98,6 +96,11 @@ func (p *pingd) read(report func(int)) bool {
 		return false
 	}
 	return true
+}
+
+// register makes the consumer known, which gets the messages from now on.
+func (p *pingd) register() {
+	p.ask(p.peer+"/messages?consumer=bench&start=next", "", nil, new(bytes.Buffer))
 }
 
 func (p *pingd) follow(after uint64, report func(int)) {
