@@ -2,9 +2,8 @@
 
 /// Base64 with the standard alphabet and padding (RFC 4648 §4), in which JSON and Serf carry bytes.
 package enum Base64 {
-    private static let alphabet = Array(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8
-    )
+    private static let alphabet: StaticString =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
     private static let padding = UInt8(ascii: "=")
 
     package static func encode(_ bytes: [UInt8]) -> String {
@@ -20,25 +19,27 @@ package enum Base64 {
 
     /// Writes the text to the beginning of a buffer that has room for it.
     static func encode(_ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>) {
-        let alphabet = alphabet
-        var (place, index) = (0, 0)
+        precondition(text.count >= length(of: bytes.count), "no room for the text")
+        let alphabet: UnsafePointer<UInt8> = alphabet.utf8Start
+        var (place, index): (Int, Int) = (0, 0)
         while index < bytes.count {
-            let left = bytes.count - index
-            let first = Int(bytes[index])
-            let second = left > 1 ? Int(bytes[index + 1]) : 0
-            let third = left > 2 ? Int(bytes[index + 2]) : 0
-            text[place] = alphabet[first >> 2]
-            text[place + 1] = alphabet[(first & 3) << 4 | second >> 4]
-            text[place + 2] = left > 1 ? alphabet[(second & 15) << 2 | third >> 6] : padding
-            text[place + 3] = left > 2 ? alphabet[third & 63] : padding
-            index += 3
-            place += 4
+            let left: Int = bytes.count &- index
+            var bits: Int = Int(bytes[index]) << 16
+            if left > 1 { bits |= Int(bytes[index &+ 1]) << 8 }
+            if left > 2 { bits |= Int(bytes[index &+ 2]) }
+            text[place] = alphabet[bits >> 18]
+            text[place &+ 1] = alphabet[bits >> 12 & 63]
+            text[place &+ 2] = left > 1 ? alphabet[bits >> 6 & 63] : padding
+            text[place &+ 3] = left > 2 ? alphabet[bits & 63] : padding
+            index &+= 3
+            place &+= 4
         }
     }
 
     /// - Returns: `nil` for anything but what `encode` writes for some bytes.
-    package static func decode(_ text: String) -> [UInt8]? {
-        let digits = Array(text.utf8)
+    package static func decode(_ text: String) -> [UInt8]? { decode(digits: Array(text.utf8)) }
+
+    package static func decode(digits: [UInt8]) -> [UInt8]? {
         guard digits.count % 4 == 0 else { return nil }
         let padded = digits.suffix(2).reversed().prefix { $0 == padding }.count
         var bytes: [UInt8] = []

@@ -42,27 +42,20 @@ extension JSONError: CustomStringConvertible {
     }
 }
 
-/// The keys of one object, compared byte by byte.
-struct KeySet {
-    /// Above this number, a hash table keeps a hostile object from costing quadratic time.
-    private static let fewKeys = 8
-
-    private var few: [String] = []
-    private var many: Set<[UInt8]> = []
-
-    /// - Returns: whether the key is new.
-    mutating func insert(_ key: String) -> Bool {
-        guard few.count >= Self.fewKeys else {
-            // `==` would ignore differences between equivalent characters.
-            let isKnown = few.contains {
-                $0.utf8.count == key.utf8.count && $0.utf8.elementsEqual(key.utf8)
-            }
-            guard !isKnown else { return false }
-            if few.isEmpty { few.reserveCapacity(Self.fewKeys) }
-            few.append(key)
-            return true
+extension JSONError {
+    /// The same error, with its offset counted from the byte at `origin`.
+    package func relative(to origin: Int) -> JSONError {
+        switch self {
+        case .unexpectedEnd: .unexpectedEnd
+        case .unexpectedByte(let byte, let offset): .unexpectedByte(byte, at: offset - origin)
+        case .controlCharacter(let offset): .controlCharacter(at: offset - origin)
+        case .invalidEscape(let offset): .invalidEscape(at: offset - origin)
+        case .loneSurrogate(let offset): .loneSurrogate(at: offset - origin)
+        case .invalidUTF8(let offset): .invalidUTF8(at: offset - origin)
+        case .invalidNumber(let offset): .invalidNumber(at: offset - origin)
+        case .duplicateKey(let key, let offset): .duplicateKey(key, at: offset - origin)
+        case .tooDeep(let limit, let offset): .tooDeep(limit: limit, at: offset - origin)
+        case .trailingBytes(let offset): .trailingBytes(at: offset - origin)
         }
-        if many.isEmpty { many = Set(few.map { Array($0.utf8) }) }
-        return many.insert(Array(key.utf8)).inserted
     }
 }

@@ -14,18 +14,27 @@ package struct JSONLines: Sequence, IteratorProtocol {
         offset = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
     }
 
-    /// Returns the next line without its line feed, and its number, which counts from 1.
-    package mutating func next() -> (number: Int, bytes: ArraySlice<UInt8>)? {
+    /// Returns the place of the next line without its line feed, and its number, counted from 1.
+    package mutating func next() -> (number: Int, range: Range<Int>)? {
         while offset < bytes.count {
-            var end = offset
-            while end < bytes.count, bytes[end] != 0x0A { end += 1 }
-            let line = bytes[offset..<end]
-            offset = end + 1
+            let line: Range<Int> = offset..<endOfLine()
+            offset = line.upperBound + 1
             number += 1
-            if line.contains(where: { $0 != 0x20 && $0 != 0x09 && $0 != 0x0D }) {
+            for index in line
+            where bytes[index] != 0x20 && bytes[index] != 0x09 && bytes[index] != 0x0D {
                 return (number, line)
             }
         }
         return nil
+    }
+
+    private func endOfLine() -> Int {
+        var end: Int = offset
+        while end < bytes.count {
+            let feeds: UInt64 = bytes.word(of: end..<bytes.count).marks(of: 0x0A)
+            guard feeds == 0 else { return end + feeds.trailingZeroBitCount / 8 }
+            end += 8
+        }
+        return bytes.count
     }
 }

@@ -14,6 +14,12 @@ package struct JSONNumber: Equatable, Sendable {
 extension JSONReader {
     /// Reads a number (RFC 8259 §6).
     package mutating func number() throws(JSONError) -> JSONNumber {
+        let range: Range<Int> = try skipNumber()
+        return JSONNumber(text: String(decoding: bytes[range], as: UTF8.self))
+    }
+
+    @discardableResult
+    mutating func skipNumber() throws(JSONError) -> Range<Int> {
         skipWhitespace()
         let start = offset
         if peek == UInt8(ascii: "-") { offset += 1 }
@@ -31,7 +37,7 @@ extension JSONReader {
             guard skipDigits() > 0 else { throw fault(from: start) }
         }
         atStart = false
-        return JSONNumber(text: String(decoding: bytes[start..<offset], as: UTF8.self))
+        return start..<offset
     }
 
     /// Reads a number that has only digits and fits; for anything else, `nil` and nothing is read.
@@ -39,26 +45,27 @@ extension JSONReader {
     /// Unlike `number`, it allocates no text.
     package mutating func plainUnsigned() -> UInt64? {
         skipWhitespace()
-        var (end, value): (Int, UInt64) = (offset, 0)
-        while end < bytes.count, case let digit = bytes[end] &- UInt8(ascii: "0"), digit < 10 {
-            let (tens, isOver) = value.multipliedReportingOverflow(by: 10)
-            value = tens &+ UInt64(digit)
-            guard !isOver, value >= tens else { return nil }
-            end += 1
+        var (next, value): (Int, UInt64) = (offset, 0)
+        while next < end, case let digit = bytes[next] &- UInt8(ascii: "0"), digit < 10 {
+            if value >= UInt64.max / 10 {
+                guard value == UInt64.max / 10, digit <= UInt64.max % 10 else { return nil }
+            }
+            value = value &* 10 &+ UInt64(digit)
+            next &+= 1
         }
-        guard end > offset, bytes[offset] != UInt8(ascii: "0") || end == offset + 1 else {
+        guard next > offset, bytes[offset] != UInt8(ascii: "0") || next == offset + 1 else {
             return nil
         }
-        if end < bytes.count,
-            bytes[end] == UInt8(ascii: ".") || bytes[end] | 0x20 == UInt8(ascii: "e")
+        if next < end,
+            bytes[next] == UInt8(ascii: ".") || bytes[next] | 0x20 == UInt8(ascii: "e")
         {
             return nil
         }
-        (offset, atStart) = (end, false)
+        (offset, atStart) = (next, false)
         return value
     }
 
-    private var peek: UInt8? { offset < bytes.count ? bytes[offset] : nil }
+    private var peek: UInt8? { offset < end ? bytes[offset] : nil }
 
     /// - Returns: the number of digits.
     private mutating func skipDigits() -> Int {
@@ -68,6 +75,6 @@ extension JSONReader {
     }
 
     private func fault(from start: Int) -> JSONError {
-        offset < bytes.count ? .invalidNumber(at: start) : .unexpectedEnd
+        offset < end ? .invalidNumber(at: start) : .unexpectedEnd
     }
 }

@@ -7,11 +7,15 @@
 ///
 /// The gateway reads the bodies of requests with it.
 package struct JSONReader {
-    let bytes: [UInt8]
+    package let bytes: [UInt8]
     let dialect: JSONDialect
     private let maximumDepth: Int
-    package var offset = 0
-    private var openObjects: [KeySet] = []
+    package internal(set) var offset: Int = 0
+    /// The offset behind the text.
+    private(set) var end: Int
+    /// The bytes of the strings that differ from their spelling, for `JSONString`.
+    var resolved: [UInt8] = []
+    private var keys: OpenKeys = OpenKeys()
     private var depth = 0
     /// Whether the next value is the first of its container, and has no comma before it.
     var atStart = true
@@ -24,12 +28,23 @@ package struct JSONReader {
         self.bytes = bytes
         self.dialect = dialect
         self.maximumDepth = maximumDepth
+        end = bytes.count
+    }
+
+    /// Begins another text, which is a part of the same bytes, and keeps the reader's memory.
+    ///
+    /// Offsets still count from the first of all bytes.
+    package mutating func restart(in range: Range<Int>) {
+        precondition(range.lowerBound >= 0 && range.upperBound <= bytes.count, "not in the bytes")
+        (offset, end, depth, atStart) = (range.lowerBound, range.upperBound, 0, true)
+        if !resolved.isEmpty { resolved.removeAll(keepingCapacity: true) }
+        keys.removeAll()
     }
 
     /// The kind of the next value, by its first byte.
     package mutating func kind() throws(JSONError) -> JSONKind {
         skipWhitespace()
-        guard offset < bytes.count else { throw .unexpectedEnd }
+        guard offset < end else { throw .unexpectedEnd }
         switch bytes[offset] {
         case UInt8(ascii: "{"): return .object
         case UInt8(ascii: "["): return .array
@@ -41,28 +56,39 @@ package struct JSONReader {
         }
     }
 
-    package mutating func enterObject() throws(JSONError) {
-        try enter(UInt8(ascii: "{"))
-        openObjects.append(KeySet())
-    }
+    package mutating func enterObject() throws(JSONError) { try enter(UInt8(ascii: "{")) }
 
     /// Reads the next key of the current object; `nil` at its end.
     ///
     /// Read or skip its value next.
     package mutating func nextKey() throws(JSONError) -> String? {
+        guard let key = try nextCheckedKey() else { return nil }
+        return text(of: key)
+    }
+
+    /// Like `nextKey()`, without making a `String`.
+    package mutating func nextCheckedKey() throws(JSONError) -> JSONString? {
         guard try hasNext(before: UInt8(ascii: "}")) else {
-            openObjects.removeLast()
+            if dialect == .strict { keys.close(at: depth + 1) }
             return nil
         }
         skipWhitespace()
         let start = offset
-        let key = try string()
-        if dialect == .strict, !openObjects[openObjects.count - 1].insert(key) {
-            throw .duplicateKey(key, at: start)
+        let key: JSONString = try checkedString()
+        if dialect == .strict, !keys.insert(ifUnlikeOthers: key, at: depth), !insert(key) {
+            throw .duplicateKey(text(of: key), at: start)
         }
         skipWhitespace()
         try expect(UInt8(ascii: ":"))
         return key
+    }
+
+    /// Notes a key by all its bytes; returns whether it is new in its object.
+    @inline(never)
+    private mutating func insert(_ key: JSONString) -> Bool {
+        var known: OpenKeys = exchange(&keys, with: OpenKeys())
+        defer { keys = known }
+        return known.insert(key, at: depth, of: self)
     }
 
     package mutating func enterArray() throws(JSONError) { try enter(UInt8(ascii: "[")) }
@@ -74,7 +100,7 @@ package struct JSONReader {
 
     package mutating func bool() throws(JSONError) -> Bool {
         skipWhitespace()
-        guard offset < bytes.count else { throw .unexpectedEnd }
+        guard offset < end else { throw .unexpectedEnd }
         let isTrue = bytes[offset] == UInt8(ascii: "t")
         try word(isTrue ? "true" : "false")
         return isTrue
@@ -92,58 +118,97 @@ package struct JSONReader {
         switch kind {
         case .object:
             try enterObject()
-            while try nextKey() != nil { try skip() }
+            while try nextCheckedKey() != nil { try skip() }
         case .array:
             try enterArray()
             while try nextElement() { try skip() }
-        case .string: try skipString()
-        case .number: if plainUnsigned() == nil { _ = try number() }
+        case .string: _ = try checkedString()
+        case .number: try skipNumber()
         case .bool: _ = try bool()
         case .null: try null()
         }
         return start..<offset
     }
 
+    /// Skips the next value if it is spelt like the string, array or object at `earlier`.
+    package mutating func skip(ifSpeltLike earlier: Range<Int>) -> Bool {
+        skipWhitespace()
+        guard earlier.count <= end - offset else { return false }
+        for done in stride(from: 0, to: earlier.count, by: 8) {
+            let ours: UInt64 = bytes.word(of: offset + done..<offset + earlier.count)
+            guard ours == bytes.word(of: earlier.dropFirst(done)) else { return false }
+        }
+        (offset, atStart) = (offset + earlier.count, false)
+        return true
+    }
+
     /// Throws unless only white space follows.
     package mutating func finish() throws(JSONError) {
         skipWhitespace()
-        guard offset == bytes.count else { throw .trailingBytes(at: offset) }
+        guard offset == end else { throw .trailingBytes(at: offset) }
     }
 
     /// The bytes of a skipped value, without white space between its tokens.
     package func compact(_ range: Range<Int>) -> [UInt8] {
-        var result: [UInt8] = []
-        result.reserveCapacity(range.count)
-        var inString = false
-        var escaped = false
-        for byte in bytes[range] {
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: range.count) { result in
+            let count: Int = bytes.withUnsafeBufferPointer {
+                Self.compact(UnsafeBufferPointer(rebasing: $0[range]), into: result)
+            }
+            return [UInt8](UnsafeBufferPointer(rebasing: result[..<count]))
+        }
+    }
+
+    /// Reads a value of any kind, and returns its bytes without white space between its tokens.
+    package mutating func compactValue() throws(JSONError) -> [UInt8] {
+        let range: Range<Int> = try skip()
+        for start in stride(from: range.lowerBound, to: range.upperBound, by: 8) {
+            let spaces: UInt64 = bytes.word(of: start..<range.upperBound).marks(below: 0x21)
+            // The zeros behind the value are marked too.
+            if spaces != 0, start + spaces.trailingZeroBitCount / 8 < range.upperBound {
+                return compact(range)
+            }
+        }
+        return bytes.withUnsafeBufferPointer { [UInt8](UnsafeBufferPointer(rebasing: $0[range])) }
+    }
+
+    /// - Returns: the number of bytes in `result`, which has room for all of `value`.
+    private static func compact(
+        _ value: UnsafeBufferPointer<UInt8>,
+        into result: UnsafeMutableBufferPointer<UInt8>
+    ) -> Int {
+        var (count, inString, isEscaped): (Int, Bool, Bool) = (0, false, false)
+        for byte in value {
             if inString {
-                inString = escaped || byte != UInt8(ascii: "\"")
-                escaped = !escaped && byte == UInt8(ascii: "\\")
-            } else if Self.isWhitespace(byte) {
+                inString = isEscaped || byte != UInt8(ascii: "\"")
+                isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
+            } else if isWhitespace(byte) {
                 continue
             } else {
                 inString = byte == UInt8(ascii: "\"")
             }
-            result.append(byte)
+            result[count] = byte
+            count &+= 1
         }
-        return result
+        return count
     }
 
     // MARK: - Tokens
 
+    @inline(__always)
     mutating func skipWhitespace() {
-        while offset < bytes.count, Self.isWhitespace(bytes[offset]) { offset += 1 }
+        while offset < end, Self.isWhitespace(bytes[offset]) { offset &+= 1 }
     }
 
+    @inline(__always)
     mutating func expect(_ byte: UInt8) throws(JSONError) {
-        guard offset < bytes.count else { throw .unexpectedEnd }
+        guard offset < end else { throw .unexpectedEnd }
         guard bytes[offset] == byte else { throw .unexpectedByte(bytes[offset], at: offset) }
         offset += 1
     }
 
+    @inline(__always)
     private static func isWhitespace(_ byte: UInt8) -> Bool {
-        byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
+        byte <= 0x20 && (byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09)
     }
 
     private mutating func enter(_ opening: UInt8) throws(JSONError) {
@@ -155,9 +220,10 @@ package struct JSONReader {
         atStart = true
     }
 
+    @inline(__always)
     private mutating func hasNext(before closing: UInt8) throws(JSONError) -> Bool {
         skipWhitespace()
-        guard offset < bytes.count else { throw .unexpectedEnd }
+        guard offset < end else { throw .unexpectedEnd }
         if bytes[offset] == closing {
             offset += 1
             depth -= 1
@@ -175,132 +241,6 @@ package struct JSONReader {
             try expect(expected.utf8Start[index])
         }
         atStart = false
-    }
-}
-
-extension JSONReader {
-    /// Reads a string and resolves its escapes (RFC 8259 §7).
-    package mutating func string() throws(JSONError) -> String {
-        skipWhitespace()
-        let start = offset
-        try expect(UInt8(ascii: "\""))
-        // Most strings have no escape, and need no second buffer.
-        let plain = try skipPlain()
-        var text: String?
-        if bytes[offset] == UInt8(ascii: "\"") {
-            text = decode(plain)
-        } else {
-            let resolved = try resolveEscapes(after: plain)
-            text = decode(resolved[...])
-        }
-        offset += 1
-        guard let text else { throw .invalidUTF8(at: start) }
-        atStart = false
-        return text
-    }
-
-    /// Skips a string; the usual one, ASCII without escapes, is not copied.
-    private mutating func skipString() throws(JSONError) {
-        let start = offset
-        try expect(UInt8(ascii: "\""))
-        let plain = try skipPlain()
-        guard bytes[offset] == UInt8(ascii: "\""), bytes[plain].allSatisfy({ $0 < 0x80 }) else {
-            offset = start
-            _ = try string()
-            return
-        }
-        offset += 1
-        atStart = false
-    }
-
-    private func decode(_ range: Range<Int>) -> String? {
-        let ascii: String? = bytes.withUnsafeBufferPointer { bytes in
-            let text = UnsafeBufferPointer(rebasing: bytes[range])
-            // ASCII is always valid UTF-8.
-            let bits = text.reduce(0) { $0 | $1 }
-            return bits < 0x80 ? String(decoding: text, as: UTF8.self) : nil
-        }
-        return ascii ?? decode(bytes[range])
-    }
-
-    private func decode(_ slice: ArraySlice<UInt8>) -> String? {
-        switch dialect {
-        case .strict: String(validating: slice, as: UTF8.self)
-        case .lenient: String(decoding: slice, as: UTF8.self)
-        }
-    }
-
-    /// Skips characters up to a quotation mark or a backslash.
-    private mutating func skipPlain() throws(JSONError) -> Range<Int> {
-        let start = offset
-        while offset < bytes.count {
-            let byte = bytes[offset]
-            if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { return start..<offset }
-            guard byte >= 0x20 else { throw .controlCharacter(at: offset) }
-            offset += 1
-        }
-        throw .unexpectedEnd
-    }
-
-    private mutating func resolveEscapes(after plain: Range<Int>) throws(JSONError) -> [UInt8] {
-        var resolved = Array(bytes[plain])
-        while bytes[offset] == UInt8(ascii: "\\") {
-            try appendEscape(to: &resolved)
-            resolved += bytes[try skipPlain()]
-        }
-        return resolved
-    }
-
-    private mutating func appendEscape(to text: inout [UInt8]) throws(JSONError) {
-        let start = offset
-        offset += 1
-        guard offset < bytes.count else { throw .unexpectedEnd }
-        let letter = bytes[offset]
-        offset += 1
-        switch letter {
-        case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): text.append(letter)
-        case UInt8(ascii: "b"): text.append(0x08)
-        case UInt8(ascii: "f"): text.append(0x0C)
-        case UInt8(ascii: "n"): text.append(0x0A)
-        case UInt8(ascii: "r"): text.append(0x0D)
-        case UInt8(ascii: "t"): text.append(0x09)
-        case UInt8(ascii: "u"):
-            let scalar = try unicodeEscape(from: start)
-            text.append(contentsOf: String(scalar).utf8)
-        default: throw .invalidEscape(at: start)
-        }
-    }
-
-    /// Reads `\uXXXX`, or two of them that are a surrogate pair.
-    private mutating func unicodeEscape(from start: Int) throws(JSONError) -> UnicodeScalar {
-        let unit = try hexadecimal(from: start)
-        if let scalar = UnicodeScalar(unit) { return scalar }
-        let resume = offset
-        if UTF16.isLeadSurrogate(unit), offset + 1 < bytes.count,
-            bytes[offset] == UInt8(ascii: "\\"), bytes[offset + 1] == UInt8(ascii: "u")
-        {
-            offset += 2
-            let second = try hexadecimal(from: resume)
-            if UTF16.isTrailSurrogate(second) {
-                return UTF16.decode(UTF16.EncodedScalar([unit, second]))
-            }
-            offset = resume
-        }
-        guard dialect == .lenient else { throw .loneSurrogate(at: start) }
-        return "\u{FFFD}"
-    }
-
-    private mutating func hexadecimal(from start: Int) throws(JSONError) -> UInt16 {
-        var unit: UInt16 = 0
-        for _ in 0..<4 {
-            guard offset < bytes.count else { throw .unexpectedEnd }
-            guard let digit = Character(UnicodeScalar(bytes[offset])).hexDigitValue else {
-                throw .invalidEscape(at: start)
-            }
-            unit = unit << 4 | UInt16(digit)
-            offset += 1
-        }
-        return unit
     }
 }
 

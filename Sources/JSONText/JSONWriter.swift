@@ -113,15 +113,7 @@ package struct JSONWriter {
 
     private mutating func appendDigits(_ value: UInt64) {
         guard value >= 10 else { return bytes.append(UInt8(ascii: "0") + UInt8(value)) }
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var (start, rest) = (20, value)
-            while rest > 0 {
-                start -= 1
-                digits[start] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
-                rest /= 10
-            }
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[start..<20]))
-        }
+        ShortText.append(to: &bytes, capacity: ShortText.digitLimit) { $0.put(digitsOf: value) }
     }
 }
 
@@ -135,10 +127,10 @@ extension JSONWriter {
 
     /// Writes bytes as a string, or nothing if they are not UTF-8.
     package mutating func member(_ name: StaticString, ifUTF8 text: [UInt8]) {
-        guard text.allSatisfy({ $0 >= 0x20 && $0 < 0x7F && $0 != 0x22 && $0 != 0x5C }) else {
-            return member(name, String(validating: text, as: UTF8.self))
-        }
-        text.withUnsafeBufferPointer { member(name, plain: $0) }
+        guard text.withUnsafeBufferPointer(JSONReader.isUTF8) else { return }
+        key(name)
+        text.withUnsafeBufferPointer { JSONEscaping.required.append(utf8: $0, to: &bytes) }
+        commaDue = true
     }
 
     package mutating func member(_ name: StaticString, inBase64 data: [UInt8]) {
@@ -200,21 +192,50 @@ package enum JSONEscaping: Sendable {
 
     /// Appends `text` in quotation marks.
     package func append(_ text: String, to bytes: inout [UInt8]) {
+        var text: String = text
+        text.withUTF8 { append(utf8: $0, to: &bytes) }
+    }
+
+    /// Appends valid UTF-8 in quotation marks; the runs between escapes are copied whole.
+    func append(utf8 text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
-        defer { bytes.append(UInt8(ascii: "\"")) }
-        var text = text
-        let isDone = text.withUTF8 { utf8 in
-            guard utf8.allSatisfy(isPlain) else { return false }
-            bytes.append(contentsOf: utf8)
-            return true
+        var (start, index): (Int, Int) = (0, 0)
+        while index < text.count {
+            guard !isPlain(text[index]) else {
+                index &+= 1
+                continue
+            }
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<index]))
+            if text[index] < 0x80 {
+                append(Unicode.Scalar(text[index]), to: &bytes)
+                index += 1
+            } else {
+                // Only 0xE2 comes here, which begins a character of three bytes.
+                let character: String = String(decoding: text[index..<index + 3], as: UTF8.self)
+                for scalar in character.unicodeScalars { append(scalar, to: &bytes) }
+                index += 3
+            }
+            start = index
         }
-        guard !isDone else { return }
-        for scalar in text.unicodeScalars { append(scalar, to: &bytes) }
+        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[start...]))
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    /// Calls `body` with the bytes of `text` in a JSON string, without the quotation marks.
+    package func withContent(of text: String, _ body: (UnsafeBufferPointer<UInt8>) -> Void) {
+        var text: String = text
+        text.withUTF8 { utf8 in
+            guard !utf8.allSatisfy(isPlain) else { return body(utf8) }
+            var quoted: [UInt8] = []
+            append(utf8: utf8, to: &quoted)
+            quoted.dropFirst().dropLast().withUnsafeBufferPointer(body)
+        }
     }
 
     /// Whether a byte of UTF-8 is never part of an escaped character.
     private func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
         case 0x00..<0x20, UInt8(ascii: "\""), UInt8(ascii: "\\"): false
         case 0x7F: self == .asGo
         // U+2028 and U+2029 begin with 0xE2.
@@ -236,7 +257,8 @@ package enum JSONEscaping: Sendable {
             guard isNumbered(scalar) else { return bytes.append(contentsOf: scalar.utf8) }
             return appendNumber(of: scalar, to: &bytes)
         }
-        bytes += [UInt8(ascii: "\\"), UInt8(ascii: letter)]
+        bytes.append(UInt8(ascii: "\\"))
+        bytes.append(UInt8(ascii: letter))
     }
 
     /// Whether a character without a short escape is escaped by its number.

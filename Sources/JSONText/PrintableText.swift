@@ -11,7 +11,12 @@ package enum PrintableText {
     package static func escaping(_ text: String) -> String {
         var copy: String = text
         let isPlain: Bool = copy.withUTF8 { $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }
-        guard !isPlain, text.unicodeScalars.contains(where: isUnsafe) else { return text }
+        return isPlain ? text : escapingScalars(of: text)
+    }
+
+    @inline(never)
+    private static func escapingScalars(of text: String) -> String {
+        guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
         var safe = ""
         for scalar in text.unicodeScalars {
             switch scalar {

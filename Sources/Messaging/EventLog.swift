@@ -87,9 +87,8 @@ package struct EventLog: Equatable, Sendable {
     /// Appends the event of a small message; the first reader renders it.
     package mutating func append(_ entry: InboxPage.Entry) {
         let types = EventTypes(EventType(entry.message))
-        let names: Int =
-            (entry.message.sender?.utf8.count ?? 0) + (entry.message.topic?.utf8.count ?? 0)
-        let size: Int = 192 + names + 3 * entry.message.payload.count
+        // The payload is there as text and in base64.
+        let size: Int = 64 + entry.size + 2 * entry.message.payloadBytes
         entries.append(
             Entry(types: types, message: entry.sequence, content: .message(entry), size: size)
         )
@@ -186,11 +185,7 @@ package enum EventType: String, CaseIterable, Sendable {
 
     /// The type of the event for a received message.
     package init(_ message: InboxMessage) {
-        switch message.isPing ? message.pingPong?.key : nil {
-        case "ping": self = .ping
-        case "pong": self = .pong
-        default: self = .message
-        }
+        self = !message.isPing ? .message : message.pingPong?.key == "ping" ? .ping : .pong
     }
 }
 

@@ -109,7 +109,7 @@ package struct Inbox: Equatable, Sendable {
             }
             guard entry.message.belongs(to: topics) else { continue }
             if let key, entry.message.pingPong?.key != key { continue }
-            room -= entry.message.payload.count
+            room -= entry.message.payloadBytes
             page.entries.append(entry)
         }
         return page
@@ -163,47 +163,6 @@ package struct InboxLimits: Equatable, Sendable {
     package init() {}
 }
 
-/// A received message.
-package struct InboxMessage: Equatable, Sendable {
-    /// Milliseconds since 1970-01-01T00:00:00Z, by the local clock.
-    package var receivedAtUnixMilliseconds: Int64
-    /// The name of the sending member; `nil` if it is unknown.
-    package var sender: String?
-    package var carrier: MessageCarrier
-    package var payload: [UInt8]
-    /// The topic that the sender has named; see `TopicName`.
-    package var topic: String?
-    /// The payload as a message of the ping/pong game; `nil` for any other payload.
-    package var pingPong: PingPongMessage?
-    /// Whether this is a ping or a pong, and not an application's message with the same fields.
-    package var isPing: Bool {
-        topic == nil && (pingPong?.key == "ping" || pingPong?.key == "pong")
-    }
-
-    package init(
-        receivedAtUnixMilliseconds: Int64,
-        sender: String?,
-        carrier: MessageCarrier,
-        payload: [UInt8],
-        topic: String? = nil
-    ) {
-        self.receivedAtUnixMilliseconds = receivedAtUnixMilliseconds
-        self.sender = sender
-        self.carrier = carrier
-        self.payload = payload
-        self.topic = topic
-        pingPong = PingPongMessage(payload: payload)
-    }
-
-    /// Whether the message has one of these topics; true for any message if there are none.
-    package func belongs(to topics: [String]) -> Bool {
-        topics.isEmpty || topic.map(topics.contains) == true
-    }
-
-    /// The memory that the message needs, roughly.
-    var size: Int { payload.count + (sender?.utf8.count ?? 0) + (topic?.utf8.count ?? 0) + 128 }
-}
-
 /// Consecutive messages of an inbox.
 package struct InboxPage: Equatable, Sendable {
     /// A message with its number.
@@ -233,17 +192,4 @@ package struct InboxPage: Equatable, Sendable {
         self.oldest = oldest
         self.gap = gap
     }
-}
-
-/// How a message reached this node.
-///
-/// It mirrors `MessagePath`, which is public and so must be declared in `Memberlist`.
-package enum MessageCarrier: String, Sendable {
-    /// Over a connection of its own.
-    case stream
-    case lane
-    /// In a packet, alone or gossiped.
-    case packet
-    /// The node has sent the message to itself.
-    case local
 }

@@ -36,9 +36,15 @@ package struct PingPong: Equatable, Sendable {
         guard let message = PingPongMessage(payload: payload) else {
             return [.inbox(payload: payload)]
         }
+        guard let answer = answer(to: message) else { return [.received(message)] }
+        return [.received(message), answer]
+    }
+
+    /// Handles a received message that is decoded already; returns what to send, if anything.
+    package mutating func answer(to message: PingPongMessage) -> ConversationOutput? {
         nextValue = message.value &+ 1
-        guard settings.answers, message.key == "ping" else { return [.received(message)] }
-        return [.received(message), Self.send("pong", message.value &+ 1)]
+        guard settings.answers, message.key == "ping" else { return nil }
+        return Self.send("pong", nextValue)
     }
 
     /// Sends a ping if one is due.
@@ -93,6 +99,8 @@ package struct PingPongMessage: Equatable, Sendable {
     package static let maximumPayloadBytes = 65_536
     /// Arrays and objects within each other; a deeper payload does not belong to the game.
     package static let maximumDepth = 32
+    /// More than the bytes of a payload, or of a line of the transcript, without the key.
+    private static let bytesBesideKey: Int = 32 + ShortText.digitLimit
 
     package var key: String
     package var value: UInt64
@@ -123,43 +131,39 @@ package struct PingPongMessage: Equatable, Sendable {
         var message = PingPongMessage(key: "", value: 0)
         var isMessage = false
         try reader.enterObject()
-        while let name = try reader.nextKey() {
-            let field = folded(name)
-            switch (field, try reader.kind()) {
-            case ("key", .string): message.key = try reader.string()
-            case ("value", .number):
-                guard let number = try reader.number().unsigned else { return nil }
+        while let name = try reader.nextCheckedKey() {
+            let kind: JSONKind = try reader.kind()
+            switch name.lowercased {
+            // encoding/json also folds the Kelvin sign to `k`.
+            case "key", "\u{212A}ey":
+                guard kind == .string || kind == .null else { return nil }
+                if kind == .null { try reader.null() } else { message.key = try reader.string() }
+            case "value" where kind == .null: try reader.null()
+            case "value":
+                guard let number = reader.plainUnsigned() else { return nil }
                 message.value = number
-            case ("key", .null), ("value", .null): try reader.null()
-            case ("key", _), ("value", _): return nil
-            default: try reader.skip()
+            default:
+                try reader.skip()
+                continue
             }
-            isMessage = isMessage || field == "key" || field == "value"
+            isMessage = true
         }
         try reader.finish()
         return isMessage ? message : nil
     }
 
-    /// Folds the case of a name as encoding/json does: that of ASCII, and the Kelvin sign to `k`.
-    private static func folded(_ name: String) -> String {
-        var result = ""
-        for scalar in name.unicodeScalars {
-            switch scalar {
-            case "A"..."Z": result.unicodeScalars.append(UnicodeScalar(UInt8(scalar.value) | 0x20))
-            case "\u{212A}": result.unicodeScalars.append("k")
-            default: result.unicodeScalars.append(scalar)
-            }
-        }
-        return result
-    }
-
     /// Encodes the message in the same bytes as Go's encoding/json (1.22 and newer).
     package func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(key.utf8.count + 40)
-        bytes.append(contentsOf: "{\"key\":".utf8)
-        JSONEscaping.asGo.append(key, to: &bytes)
-        bytes.append(contentsOf: ",\"value\":\(value)}".utf8)
+        JSONEscaping.asGo.withContent(of: key) { key in
+            ShortText.append(to: &bytes, capacity: key.count + Self.bytesBesideKey) { text in
+                text.put("{\"key\":\"")
+                text.put(bytes: key)
+                text.put("\",\"value\":")
+                text.put(digitsOf: value)
+                text.put("}")
+            }
+        }
         return bytes
     }
 }
@@ -169,4 +173,18 @@ extension PingPongMessage: CustomStringConvertible {
     ///
     /// Control characters are escaped, so that a peer cannot control a terminal.
     package var description: String { "key=\(PrintableText.escaping(key)) value=\(value)" }
+
+    /// Appends the transcript's line for this message, which has been received.
+    package func appendReceivedLine(to lines: inout [UInt8]) {
+        var shown: String = PrintableText.escaping(key)
+        shown.withUTF8 { key in
+            ShortText.append(to: &lines, capacity: key.count + Self.bytesBesideKey) { line in
+                line.put("received msg: key=")
+                line.put(bytes: key)
+                line.put(" value=")
+                line.put(digitsOf: value)
+                line.put("\n")
+            }
+        }
+    }
 }

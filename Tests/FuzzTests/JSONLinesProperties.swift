@@ -11,6 +11,9 @@ enum JSONLinesProperties {
         let filled = all.indices.filter { !all[$0].allSatisfy(" \t\r".utf8.contains) }
         let lines = Array(JSONLines(Array(input)))
         try hold(lines.map(\.number) == filled.map { $0 + 1 }, "each line has an editor's number")
-        try hold(lines.map { Array($0.bytes) } == filled.map { all[$0] }, "and all its bytes")
+        try hold(
+            lines.map { Array(input[$0.range]) } == filled.map { all[$0] },
+            "and all its bytes"
+        )
     }
 }

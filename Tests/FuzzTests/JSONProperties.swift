@@ -28,6 +28,8 @@ enum JSONProperties {
             throw BrokenProperty(description: "passed over: all is well; taken apart: it is not")
         }
         let compact = reader.compact(range)
+        var direct = JSONReader(bytes, maximumDepth: depth)
+        try hold((try? direct.compactValue()) == compact, "two ways to compact differ")
         try hold(compact.count <= bytes.count, "compact, and longer")
         try hold(self.value(of: compact) == value, "compact, and another value")
         var again = JSONReader(compact, maximumDepth: depth)

@@ -78,20 +78,27 @@ import Testing
         }
     }
 
-    @Test(arguments: [#"{"to":"a","text":"x"}"#, "{\"to\": \"a\", \"text\": \"\\n\"}\r"])
-    func `a line that resembles the one before it is read as it is alone`(first: String) throws {
-        let repeated = try #require(RepeatedLine(Array(first.utf8)[...]))
-        let texts = ["y", "Grüße", "", #"a\"b"#, #"a\"#, #"a","ttl":"1h"#, "a\tb"]
-        let parts = first.components(separatedBy: first.contains("x\"}") ? "x\"}" : "\\n\"}")
-        for text in texts.map({ Array($0.utf8) }) + [[0xC3]] {
-            let line = Array(parts[0].utf8) + text + Array(("\"}" + parts[1]).utf8)
-            let isPlain = text == [0x79] || text.first == 0x47
-            #expect(repeated.text(of: line[...]) == (isPlain ? text : nil))
-            if isPlain { #expect(try SendRequest(json: line).payload == text) }
+    @Test(arguments: [
+        #"{"to":"a","text":"x"#, #"{"to":"a","text":"x","to":"a"}"#, #"{"to":"a"x,"text":"x"}"#,
+        #"{"to":"a"#, "a=b", "\u{FEFF}{\"to\":1}", #"{"json":{"a":1,"\u0061":2}}"#, #"{"key":"k"}"#,
+    ])
+    func `a wrong line gets the error that it gets alone`(line: String) async throws {
+        try await ServedNode.run { served in
+            let alone: ProblemBody = try served.post(line).decoded()
+            let good = #"{"to":"a","text":"\n"}"#
+            let inBatch: ProblemBody = try Self.post("\(good)\n\(line)\n\(good)", to: served)
+                .decoded()
+            #expect(inBatch.detail.lowercased() == "line 2: " + alone.detail.lowercased())
         }
-        #expect(repeated.text(of: Array(#"{"to":"b","text":"x"}"#.utf8)[...]) == nil)
-        for other in [#"{"json":{"text":"x"}}"#, #"{"text":"x","to":"a"}"#, #"{"text":"a\"b"}"#] {
-            #expect(RepeatedLine(Array(other.utf8)[...]) == nil)
+    }
+
+    @Test func `each line has its own recipients, however many lists a batch has`() async throws {
+        try await ServedNode.run { served throws in
+            let lists = (0..<60).map { n in (0...n % 3).map { "a long name \((n + $0) % 11)" } }
+            let body = lists.map { #"{"to":\#($0),"text":"x"}"# + "\n" }.joined()
+            #expect(try Self.post(body, to: served).status == 200)
+            let messages = served.node.script.withLock { $0.batches.flatMap(\.messages) }
+            #expect(messages.map(\.recipients) == lists.map { .named($0) })
         }
     }
 

@@ -85,6 +85,32 @@ import Testing
         #expect(throws: JSONError.self) { try check("{\(keys),\"k70000\":1}") }
     }
 
+    @Test func `keys are compared whole, and only within their object`() throws {
+        try check(#"{"customer_id":{"customer_id":1,"a":1},"customer_no":[{"a":1},{"a":1}],"a":1}"#)
+        #expect(throws: JSONError.duplicateKey("customer_id", at: 18)) {
+            try check(#"{"customer_id":{},"customer_\u0069d":1}"#)
+        }
+        let many = (0..<40).map { "\"k\($0)\":0" }.joined(separator: ",")
+        try check("[{\(many),\"in\":{\(many)}},{\(many)}]")
+        #expect(throws: JSONError.self) { try check("{\(many),\"in\":{\(many)},\"k1\":0}") }
+    }
+
+    @Test(arguments: 0..<18)
+    func `a string is checked at each of its bytes, and ends with its text`(length: Int) throws {
+        let start = String(repeating: "a", count: length)
+        for (spelt, meant) in [("", ""), ("é", "é"), (#"\"b"#, "\"b"), ("#!]", "#!]")] {
+            var reader = JSONReader(Array("\"\(start)\(spelt)\"é".utf8))
+            #expect(try reader.string() == start + meant)
+        }
+        #expect(throws: JSONError.controlCharacter(at: length + 1)) { try check("\"\(start)\t\"") }
+        #expect(throws: JSONError.invalidUTF8(at: 0)) {
+            try check("\"\(start)".utf8 + [0x80, 0x22])
+        }
+        var part = JSONReader(Array("1 \"\(start)\"        ".utf8))
+        part.restart(in: 2..<3 + length)
+        #expect(throws: JSONError.unexpectedEnd) { try part.string() }
+    }
+
     @Test func `numbers keep their text, and only whole ones that fit have a value`() throws {
         func number(_ text: String) throws -> JSONNumber {
             var reader = JSONReader(Array(text.utf8))

@@ -117,6 +117,24 @@ import Testing
         #expect(pinger.program.output.text.hasPrefix("send to node1 msg: key=ping value=0\n"))
     }
 
+    @Test func `a ping with a topic is no part of the game`() throws {
+        let ponger = try NodeProcess("node1")
+        let other = try NodeProcess("node2", ["--join", ponger.address, "--join-once"])
+        try ponger.wait(forMembers: 2)
+        let lines = """
+            {"to":"node1","key":"ping","value":1,"topic":"jobs"}
+            {"to":"node1","key":"last\\n","value":18446744073709551615}
+            """
+        let expected = "received msg: key=last\\n value=18446744073709551615\n"
+        for (index, node) in [other, ponger].enumerated() {
+            let answer = try node.ask("POST /send/batch?wait=delivered", fields: [], body: lines)
+            #expect(answer.status == 200)
+            let all = String(repeating: expected, count: index + 1)
+            #expect(ponger.program.output.wait(for: all) != nil)
+            #expect(ponger.program.output.text == all)
+        }
+    }
+
     @Test func `closed standard descriptors are survived`() throws {
         let pingd = try TestProgram("pingd").path
         let ponger = try NodeProcess("node1")

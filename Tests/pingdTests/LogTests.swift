@@ -90,6 +90,17 @@ import Testing
         withExtendedLifetime(pipe) {}
     }
 
+    @Test func `of several lines at once, the whole ones that fit are written`() throws {
+        let (pipe, losses) = (Pipe(), Losses())
+        let descriptor = pipe.fileHandleForWriting.fileDescriptor
+        let writer = LineWriter(to: descriptor, limitBytes: 10, report: losses.add)
+        writer.write(lines: Array("one\ntwo\nthree\nfour\n".utf8))
+        let text = CollectedText(from: pipe.fileHandleForReading)
+        writer.flush(within: .seconds(20))
+        try pipe.fileHandleForWriting.close()
+        #expect(text.waitForEnd() == "one\ntwo\n" && losses.all == [.dropped(2)])
+    }
+
     @Test func `a reader that stops costs lines, not time, and the lines are counted`() {
         let pipe = Pipe()
         let losses = Losses()

@@ -216,7 +216,7 @@ package final class Feed: Sendable {
         var index = 0
         while index < entries.count {
             // Encoding a large payload takes long, so it happens before the lock is taken.
-            let bytes = entries[index].message.payload.count
+            let bytes = entries[index].message.payloadBytes
             var large: MessageBody?
             if bytes > deferredBytes {
                 let fits = bytes <= limits.eventPayloadBytes
@@ -227,7 +227,7 @@ package final class Feed: Sendable {
                     state.show(entries[index], rendered: large.take())
                     index += 1
                 } while index < entries.count
-                    && entries[index].message.payload.count <= deferredBytes
+                    && entries[index].message.payloadBytes <= deferredBytes
                 hook = state.hook
             }
         }

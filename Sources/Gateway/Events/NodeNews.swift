@@ -21,7 +21,8 @@ extension InboxMessage {
             sender: sender,
             carrier: .lane,
             payload: arrival.payload,
-            topic: arrival.topic
+            topic: arrival.topic,
+            decodedAs: arrival.pingPong
         )
     }
 }

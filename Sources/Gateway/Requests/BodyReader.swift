@@ -9,9 +9,16 @@ struct BodyReader {
     static let maximumDepth = 64
     /// Characters of a refused number that the refusal shows.
     private static let shownCharacters = 40
+    /// Lists of recipients that a batch remembers.
+    private static let rememberedLists: Int = 8
 
     private var reader: JSONReader
-    private let length: Int
+    /// The part of the body that is read: all of it, or one line.
+    private var text: Range<Int> = 0..<0
+    /// The latest lists of recipients in earlier lines, with their places in the body.
+    ///
+    /// Lines that spell a list alike share one array, which also saves comparing their names.
+    private var lists: [(spelling: Range<Int>, names: [String])] = []
 
     /// Enters the object.
     init(_ body: [UInt8]) throws(Problem) {
@@ -21,8 +28,19 @@ struct BodyReader {
                 reason: "The body is empty; send a JSON object."
             )
         }
-        reader = try BodyText(body).reader(maximumDepth: Self.maximumDepth)
-        length = body.count
+        reader = JSONReader(body, maximumDepth: Self.maximumDepth)
+        try enterObject(in: body.indices)
+    }
+
+    /// Prepares for a body with an object in each line; call `enterObject(in:)` for each.
+    init(lines body: [UInt8]) {
+        reader = JSONReader(body, maximumDepth: Self.maximumDepth)
+    }
+
+    /// Enters the object in a part of the body, as if that part were the whole body.
+    mutating func enterObject(in range: Range<Int>) throws(Problem) {
+        text = range
+        reader.restart(in: try BodyText.json(in: range, of: reader.bytes))
         let kind = try take { reader throws(JSONError) in try reader.kind() }
         guard kind == .object else {
             throw .invalidRequest(
@@ -35,20 +53,29 @@ struct BodyReader {
 
     /// Reads a body that is one JSON object with any members.
     static func object(_ body: [UInt8], maximumDepth: Int) throws(Problem) -> JSONTree {
-        var reader = try BodyText(body).reader(maximumDepth: maximumDepth)
+        var reader: JSONReader = JSONReader(body, maximumDepth: maximumDepth)
+        reader.restart(in: try BodyText.json(in: body.indices, of: body))
         do throws(JSONError) {
             let tree = try JSONTree(in: &reader)
             try reader.finish()
             if case .object = tree { return tree }
         } catch {
-            throw refusal(of: error, in: body.count)
+            throw refusal(of: error, in: body.indices)
         }
         throw .invalidRequest(field: nil, reason: "The body must be a JSON object.")
     }
 
     /// The name of the next member, `nil` at the end of the body; read its value next.
     mutating func nextName() throws(Problem) -> String? {
-        if let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
+        guard let field = try nextField() else { return nil }
+        return name(of: field)
+    }
+
+    func name(of field: JSONString) -> String { reader.text(of: field) }
+
+    /// Like `nextName()`, for members that each line of a batch may have.
+    mutating func nextField() throws(Problem) -> JSONString? {
+        if let name = try take({ reader throws(JSONError) in try reader.nextCheckedKey() }) {
             return name
         }
         try take { reader throws(JSONError) in try reader.finish() }
@@ -58,6 +85,12 @@ struct BodyReader {
     mutating func string(_ field: String) throws(Problem) -> String {
         try expect(.string, field, "a string")
         return try take { reader throws(JSONError) in try reader.string() }
+    }
+
+    /// Reads the bytes of a string.
+    mutating func utf8(_ field: String) throws(Problem) -> [UInt8] {
+        try expect(.string, field, "a string")
+        return try take { reader throws(JSONError) in try reader.utf8() }
     }
 
     mutating func bool(_ field: String) throws(Problem) -> Bool {
@@ -96,14 +129,7 @@ struct BodyReader {
 
     /// Reads a name, a non-empty array of names, or a `MemberChoice`.
     mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
-        guard try kind() == .object else {
-            let names = try strings(
-                field,
-                of: "a name, an array of names, or an object with owner, near, service or meta",
-                ifEmpty: "leave it out to reach every other member."
-            )
-            return .members(.named(names))
-        }
+        guard try kind() == .object else { return .members(.named(try names(field))) }
         try take { reader throws(JSONError) in try reader.enterObject() }
         var choice: MemberChoice?
         while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
@@ -122,6 +148,22 @@ struct BodyReader {
             )
         }
         return .chosen(choice)
+    }
+
+    private mutating func names(_ field: String) throws(Problem) -> [String] {
+        for index in lists.indices where reader.skip(ifSpeltLike: lists[index].spelling) {
+            return lists[index].names
+        }
+        let start: Int = reader.offset
+        let names: [String] = try strings(
+            field,
+            of: "a name, an array of names, or an object with owner, near, service or meta",
+            ifEmpty: "leave it out to reach every other member."
+        )
+        guard text.upperBound < reader.bytes.count else { return names }
+        if lists.count == Self.rememberedLists { lists.removeFirst() }
+        lists.append((start..<reader.offset, names))
+        return names
     }
 
     /// Reads the value of a member that chooses members; false for any other name.
@@ -174,7 +216,7 @@ struct BodyReader {
 
     /// Reads a value of any kind and removes its white space.
     mutating func compactValue() throws(Problem) -> [UInt8] {
-        try take { reader throws(JSONError) in reader.compact(try reader.skip()) }
+        try take { reader throws(JSONError) in try reader.compactValue() }
     }
 
     private mutating func name(
@@ -213,13 +255,14 @@ struct BodyReader {
         do {
             return try step(&reader)
         } catch {
-            throw Self.refusal(of: error, in: length)
+            throw Self.refusal(of: error, in: text)
         }
     }
 
-    private static func refusal(of error: JSONError, in length: Int) -> Problem {
+    private static func refusal(of error: JSONError, in text: Range<Int>) -> Problem {
+        let error: JSONError = error.relative(to: text.lowerBound)
         if error == .unexpectedEnd {
-            let reason = "The body is not valid JSON: it ends too early, after \(length) bytes."
+            let reason = "The body is not valid JSON: it ends too early, after \(text.count) bytes."
             return .invalidRequest(field: nil, reason: reason)
         }
         if case .duplicateKey(let key, _) = error {

@@ -19,7 +19,7 @@ enum JSONTree: Equatable, Sendable {
     /// Reads the next value; the reader limits the depth.
     init(in reader: inout JSONReader) throws(JSONError) {
         guard try reader.kind() == .object else {
-            self = .other(reader.compact(try reader.skip()))
+            self = .other(try reader.compactValue())
             return
         }
         var members: [Member] = []

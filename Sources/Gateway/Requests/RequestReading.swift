@@ -3,7 +3,6 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import JSONText
 import TextForms
 
 /// How to read a request's body.
@@ -66,46 +65,41 @@ extension Request {
 }
 
 /// The text of a JSON body, as editors, shells and forms leave it.
-struct BodyText {
+enum BodyText {
     private static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
-    private let bytes: [UInt8]
-
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-
-    /// Skips a byte-order mark, which RFC 8259 §8.1 allows readers to ignore.
+    /// Returns where the JSON in this part of a body is.
     ///
-    /// Refuses UTF-16 and forms with a sentence that names them: JSON's own error would only name
-    /// a byte.
-    func reader(maximumDepth: Int) throws(Problem) -> JSONReader {
-        if isWide {
+    /// Skips a byte-order mark, which RFC 8259 §8.1 allows readers to ignore. Refuses UTF-16 and
+    /// forms with a sentence that names them: JSON's own error would only name a byte.
+    static func json(in range: Range<Int>, of body: [UInt8]) throws(Problem) -> Range<Int> {
+        let start: Int = range.lowerBound
+        if range.count >= 2, body[start] == UInt8(ascii: "{"), body[start + 1] != 0 { return range }
+        if isWide(body[range]) {
             throw .invalidRequest(
                 field: nil,
                 reason: "The body is in UTF-16 or UTF-32; send JSON in UTF-8."
             )
         }
-        if isForm {
+        if isForm(body[range]) {
             throw .invalidRequest(
                 field: nil,
                 reason: "The body is a form; send JSON instead, such as {\"name\":\"value\"}."
             )
         }
-        var reader = JSONReader(bytes, maximumDepth: maximumDepth)
-        if bytes.starts(with: Self.mark) { reader.offset = Self.mark.count }
-        return reader
+        return body[range].starts(with: mark) ? range.dropFirst(mark.count) : range
     }
 
     /// Whether the text begins with the mark of UTF-16, or with a character that has a zero byte,
     /// as JSON's first one has in UTF-16 and UTF-32 (RFC 4627 §3).
-    private var isWide: Bool {
+    private static func isWide(_ bytes: ArraySlice<UInt8>) -> Bool {
         guard bytes.count >= 2 else { return false }
-        let start = (bytes[0], bytes[1])
+        let start = (bytes[bytes.startIndex], bytes[bytes.startIndex + 1])
         return start == (0xFF, 0xFE) || start == (0xFE, 0xFF) || start.0 == 0 || start.1 == 0
     }
 
     /// Whether the text begins with a name and an equals sign, as `curl -d name=value` sends it.
-    private var isForm: Bool {
-        guard bytes.first != UInt8(ascii: "{") else { return false }
+    private static func isForm(_ bytes: ArraySlice<UInt8>) -> Bool {
         let name = bytes.prefix { byte in
             switch byte {
             case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
@@ -114,7 +108,7 @@ struct BodyText {
             default: "-._~+%*[]".utf8.contains(byte)
             }
         }
-        return !name.isEmpty && name.count < bytes.count && bytes[name.count] == UInt8(ascii: "=")
+        return !name.isEmpty && bytes[name.endIndex...].first == UInt8(ascii: "=")
     }
 }
 

@@ -11,7 +11,7 @@ import TextForms
 struct BatchRequest: Sendable {
     struct Line: Sendable {
         /// Counts from 1, empty lines included.
-        var number: Int
+        let number: Int
         var payload: [UInt8]
         let recipients: SendRecipients
         let topic: String?
@@ -22,6 +22,8 @@ struct BatchRequest: Sendable {
 
     /// Members that are compared to find the owners and the nearest members of all lines.
     private static let comparisonLimit: Int = 1_000_000
+    /// The most lines for which memory is taken before they are read.
+    private static let reservedLines: Int = 4_096
 
     let wait: Confirmation?
     let timeout: Duration
@@ -34,19 +36,18 @@ struct BatchRequest: Sendable {
         let shared = try SendRequest(optionsIn: request.query)
         (wait, timeout, durable) = (shared.wait, shared.timeout, shared.durable)
         var isDurabilityKnown = !request.query.all("durable").isEmpty
-        var repeated: RepeatedLine?
-        for (number, bytes) in JSONLines(request.body) {
+        var reader: BodyReader = BodyReader(lines: request.body)
+        for (number, range) in JSONLines(request.body) {
             guard lines.count < BatchOrder.copyLimit else { throw .tooManyCopies }
-            if let text = repeated?.text(of: bytes), var line = lines.last {
-                (line.number, line.payload) = (number, text)
-                lines.append(line)
-                continue
+            if lines.isEmpty {
+                lines.reserveCapacity(min(request.body.count / range.count + 1, Self.reservedLines))
             }
             do throws(Problem) {
-                let message = try SendRequest(json: Array(bytes), defaults: shared)
+                var message: SendRequest = shared
+                try reader.enterObject(in: range)
+                try message.read(from: &reader)
                 if !isDurabilityKnown { (durable, isDurabilityKnown) = (message.durable, true) }
                 try check(message)
-                repeated = RepeatedLine(bytes)
                 lines.append(
                     Line(
                         number: number,
@@ -103,31 +104,31 @@ struct BatchRequest: Sendable {
         messages.reserveCapacity(lines.count)
         var previous: (named: SendRecipients, members: Recipients)?
         var comparisons = 0
-        for line in lines {
+        for index in lines.indices {
             do throws(Problem) {
+                let recipients: SendRecipients = lines[index].recipients
                 let members: Recipients
-                if let previous, line.recipients == previous.named {
+                if !recipients.isLookedUp {
+                    members = try recipients.members(by: access)
+                } else if let previous, recipients == previous.named {
                     members = previous.members
                 } else {
-                    members = try line.recipients.members(by: access)
-                    if line.recipients.isLookedUp {
-                        previous = (line.recipients, members)
-                        comparisons += access.node.snapshot.members.count
-                        guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
-                    }
+                    members = try recipients.members(by: access)
+                    previous = (recipients, members)
+                    comparisons += access.node.snapshot.members.count
+                    guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
                 }
                 if wait == .delivered, !durable {
-                    try members.requireConfirmation(ofBytes: line.payload.count, by: access)
+                    try members.requireConfirmation(ofBytes: lines[index].payload.count, by: access)
                 }
-                var message: BatchMessage = BatchMessage(
-                    line.payload,
-                    to: members,
-                    reliable: line.reliable
+                messages.append(
+                    BatchMessage(lines[index].payload, to: members, reliable: lines[index].reliable)
                 )
-                message.topic = line.topic.map(MessageTopic.init(checked:))
-                messages.append(message)
+                if let topic = lines[index].topic {
+                    messages[index].topic = MessageTopic(checked: topic)
+                }
             } catch {
-                throw error.inLine(line.number)
+                throw error.inLine(lines[index].number)
             }
         }
         return messages

@@ -12,16 +12,18 @@ struct PayloadFields {
     private var text: [UInt8]?
     private var json: [UInt8]?
     private var base64: [UInt8]?
+    /// The number of these members that were read.
+    private var count: Int = 0
 
     /// Reads the value of a member; false if it gives no payload.
-    mutating func read(_ name: String, from reader: inout BodyReader) throws(Problem) -> Bool {
-        switch name {
-        case "text": text = Array(try reader.string(name).utf8)
-        case "key": key = try reader.string(name)
-        case "value": value = try reader.unsigned(name)
+    mutating func read(_ field: JSONString, from reader: inout BodyReader) throws(Problem) -> Bool {
+        switch field {
+        case "text": text = try reader.utf8("text")
+        case "key": key = try reader.string("key")
+        case "value": value = try reader.unsigned("value")
         case "json": json = try reader.compactValue()
         case "base64":
-            base64 = Base64.decode(try reader.string(name))
+            base64 = Base64.decode(digits: try reader.utf8("base64"))
             guard base64 != nil else {
                 throw .invalidRequest(
                     field: "base64",
@@ -30,6 +32,7 @@ struct PayloadFields {
             }
         default: return false
         }
+        count += 1
         return true
     }
 
@@ -37,11 +40,9 @@ struct PayloadFields {
     var payload: [UInt8] {
         get throws(Problem) {
             // The usual case needs no list.
-            switch (text, json, base64, key, value) {
-            case (let payload?, nil, nil, nil, nil), (nil, let payload?, nil, nil, nil),
-                (nil, nil, let payload?, nil, nil):
-                return payload
-            default: break
+            if count == 1, let payload = text ?? json ?? base64 { return payload }
+            if count == 2, let key, let value {
+                return PingPongMessage(key: key, value: value).encoded()
             }
             let candidates = [
                 ("key", try pingPong), ("text", text), ("json", json), ("base64", base64),

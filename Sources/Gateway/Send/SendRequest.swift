@@ -52,41 +52,55 @@ struct SendRequest {
         try readOptions(in: query)
     }
 
-    /// Reads a JSON body; options that it leaves out are those of `defaults`.
-    init(json body: [UInt8], defaults: SendRequest? = nil) throws(Problem) {
-        self = defaults ?? SendRequest()
-        var reader = try BodyReader(body)
+    init(json body: [UInt8]) throws(Problem) {
+        var reader: BodyReader = try BodyReader(body)
+        try read(from: &reader)
+    }
+
+    /// Reads the members of a JSON body; options that it leaves out stay as they are.
+    mutating func read(from reader: inout BodyReader) throws(Problem) {
         var fields = PayloadFields()
         var isAddressed = false
-        var choice: MemberChoice?
-        while let name = try reader.nextName() {
-            if name == "to" {
-                (recipients, isAddressed) = (try reader.recipients(name), true)
+        var chosen: SendRecipients?
+        while let field = try reader.nextField() {
+            if case "to" = field {
+                (recipients, isAddressed) = (try reader.recipients("to"), true)
                 continue
             }
-            if try fields.read(name, from: &reader) { continue }
-            if try reader.read(name, into: &choice) { continue }
-            let isOption = try readOption(
-                name,
-                bool: { () throws(Problem) in try reader.bool(name) },
-                text: { () throws(Problem) in try reader.string(name) }
-            )
-            guard isOption else {
-                throw .unknownField(
-                    name,
-                    known: ["to", "owner", "near", "service", "meta"] + Self.options
-                        + PayloadFields.names,
-                    otherwise: "the recipients go into to, and the content into text, json, "
-                        + "base64, or key with value."
-                )
-            }
+            if try fields.read(field, from: &reader) { continue }
+            try readMember(reader.name(of: field), from: &reader, chosen: &chosen)
         }
-        if let choice {
+        if case .chosen(let choice) = chosen {
             guard !isAddressed else { throw Self.isAddressedTwice(choice) }
             recipients = .chosen(choice)
         }
         payload = try fields.payload
         try check()
+    }
+
+    /// Reads an option, or a member that adds to the choice of recipients; refuses any other.
+    private mutating func readMember(
+        _ name: String,
+        from reader: inout BodyReader,
+        chosen: inout SendRecipients?
+    ) throws(Problem) {
+        let isOption: Bool = try readOption(
+            name,
+            bool: { () throws(Problem) in try reader.bool(name) },
+            text: { () throws(Problem) in try reader.string(name) }
+        )
+        guard !isOption else { return }
+        var choice: MemberChoice? = if case .chosen(let choice) = chosen { choice } else { nil }
+        guard try reader.read(name, into: &choice) else {
+            throw .unknownField(
+                name,
+                known: ["to", "owner", "near", "service", "meta"] + Self.options
+                    + PayloadFields.names,
+                otherwise: "the recipients go into to, and the content into text, json, "
+                    + "base64, or key with value."
+            )
+        }
+        chosen = choice.map(SendRecipients.chosen)
     }
 
     private init(_ query: Query, payload: [UInt8]) throws(Problem) {
@@ -263,7 +277,9 @@ struct SendRequest {
 enum SendRecipients: Equatable {
     case members(Recipients)
     /// The members that the choice has when the message is sent.
-    case chosen(MemberChoice)
+    ///
+    /// Indirect, because a choice would make each line of a batch more than twice as large.
+    indirect case chosen(MemberChoice)
 
     /// Looks up the chosen members.
     func members(by access: NodeAccess) throws(Problem) -> Recipients {

@@ -3,6 +3,7 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import JSONText
 import Journal
 import Memberlist
 
@@ -114,10 +115,10 @@ struct BroadcastRoute: Sendable {
         guard try BodyType(request) == .json else { return request.body }
         var reader = try BodyReader(request.body)
         var fields = PayloadFields()
-        while let name = try reader.nextName() {
-            guard try fields.read(name, from: &reader) else {
+        while let field = try reader.nextField() {
+            guard try fields.read(field, from: &reader) else {
                 throw .unknownField(
-                    name,
+                    reader.name(of: field),
                     known: PayloadFields.names,
                     otherwise: "use text, json, base64, or key with value."
                 )

@@ -139,11 +139,18 @@ final class PeerLane: DeadlineHandler {
     func handle(_ events: [LaneEvent], from socket: LaneSocket?) {
         guard !events.isEmpty else { return }
         var arrived: [LaneArrivals.Message] = []
+        let hasDelegate: Bool = pool.node.delegate != nil
         for event in events where !isDropped {
             // Consecutive messages are handed on together, before whatever follows them.
             if case .message(let position, let payload, let topic) = event {
+                if arrived.isEmpty { arrived.reserveCapacity(min(events.count, 1_024)) }
                 arrived.append(
-                    LaneArrivals.Message(position: position, payload: payload, topic: topic)
+                    LaneArrivals.Message(
+                        position: position,
+                        payload: payload,
+                        topic: topic,
+                        pingPong: hasDelegate ? PingPongMessage(payload: payload) : nil
+                    )
                 )
                 continue
             }

@@ -61,10 +61,7 @@ final class EventDispatcher {
             }
         }
         node.delegate?.receive(together: arrivals)
-        guard let game = node.pingPong else { return }
-        for arrival in arrivals.messages where arrival.topic == nil {
-            game.receive(arrival.payload)
-        }
+        node.pingPong?.receive(arrivals.messages)
     }
 
     // MARK: Changes of the member table

@@ -11,8 +11,10 @@ import Wire
 /// Plays pingd's ping/pong demo on the node's thread.
 final class PingPongDriver {
     private unowned let node: NodeLoop
-    private let transcript: @Sendable (String) -> Void
+    private let transcript: @Sendable ([UInt8]) -> Void
     private var game: PingPong
+    /// Lines of the transcript that are not printed yet.
+    private var lines: [UInt8] = []
 
     init(_ node: NodeLoop, _ settings: PingPongSettings) {
         self.node = node
@@ -32,15 +34,32 @@ final class PingPongDriver {
         carryOut(game.receive(payload, at: node.loop.now))
     }
 
+    /// Plays the messages of a lane, and prints their lines together.
+    func receive(_ arrivals: [LaneArrivals.Message]) {
+        for index in arrivals.indices {
+            guard let message = arrivals[index].pingPong, arrivals[index].topic == nil else {
+                continue
+            }
+            message.appendReceivedLine(to: &lines)
+            if let answer = game.answer(to: message) { carryOut([answer]) }
+        }
+        printLines()
+    }
+
+    private func printLines() {
+        guard !lines.isEmpty else { return }
+        transcript(exchange(&lines, with: []))
+    }
+
     /// Carries out the outputs of the ping/pong game.
     private func carryOut(_ outputs: [ConversationOutput]) {
         for output in outputs {
             switch output {
-            case .received(let message): transcript("received msg: \(message)")
+            case .received(let message): message.appendReceivedLine(to: &lines)
             case .sendToAllOthers(let payload, let message):
                 for member in node.otherMembers() {
                     let name = PrintableText.escaping(member.name.text)
-                    transcript("send to \(name) msg: \(message)")
+                    lines += "send to \(name) msg: \(message)\n".utf8
                 }
                 let order = SendOrder(to: .everyoneElse, payload: payload)
                 node.sender.send(order) { [logger = node.logger] result in
@@ -56,6 +75,7 @@ final class PingPongDriver {
             case .inbox: break
             }
         }
+        printLines()
         node.scheduleFlush()
     }
 }
@@ -66,13 +86,15 @@ package struct PingPongSettings: Sendable {
     package var interval: Duration?
     /// Whether the node answers a ping with a pong to all other members.
     package var answers: Bool
-    /// Receives each line of the transcript on the node's thread; it must not block.
-    package var transcript: @Sendable (String) -> Void
+    /// Receives whole lines of the transcript on the node's thread; it must not block.
+    ///
+    /// Each ends with a line feed. Control characters, which a peer can choose, are escaped.
+    package var transcript: @Sendable ([UInt8]) -> Void
 
     package init(
         interval: Duration?,
         answers: Bool,
-        transcript: @escaping @Sendable (String) -> Void
+        transcript: @escaping @Sendable ([UInt8]) -> Void
     ) {
         self.interval = interval
         self.answers = answers

@@ -76,6 +76,10 @@ package struct LaneArrivals: Sendable {
         package let position: LanePosition
         package let payload: [UInt8]
         package let topic: String?
+        /// The payload as the game reads it, decoded once for the game and the inbox.
+        ///
+        /// `nil` in a node without a delegate, which has neither.
+        package let pingPong: PingPongMessage?
     }
 
     package let messages: [Message]

@@ -66,7 +66,7 @@ final class BatchQueue {
     /// Copies on the lane that the peer has not acknowledged.
     var unacknowledged: Int { onLane.count }
 
-    func append(_ message: Int) { copies.append(Copy(message: message)) }
+    func append(_ messages: Range<Int>) { copies += messages.lazy.map { Copy(message: $0) } }
 
     func start(in batch: OutgoingBatch) {
         self.batch = batch
@@ -206,13 +206,20 @@ final class BatchQueue {
         let (first, start) = (lane.lastNumber + 1, next)
         let (frameLimit, byteLimit) = (lane.settings.queueFrames / 2, lane.settings.queueBytes / 2)
         var (position, wantsMore) = (start, false)
+        // Swift checks each access to a property of a class, which would double the cost of a copy.
+        let copies: [Copy] = copies
+        var onLane: Deque<(frame: UInt64, bytes: Int)> = exchange(&self.onLane, with: [])
+        defer { self.onLane = onLane }
         while position < copies.count {
-            let message = messages[copies[position].message]
-            let bytes = message.payload.count
-            guard message.isReliable, bytes <= LaneLimits.messageBytes else { break }
+            let index: Int = copies[position].message
+            let bytes: Int = messages[index].payload.count
+            guard messages[index].isReliable, bytes <= LaneLimits.messageBytes else { break }
             let held = lane.held
             guard held.frames < frameLimit, held.bytes + bytes <= byteLimit,
-                let frame = try? lane.send(message.payload, topic: message.topic?.name)
+                let frame = try? lane.send(
+                    messages[index].payload,
+                    topic: messages[index].topic?.name
+                )
             else {
                 wantsMore = true
                 break
@@ -234,8 +241,9 @@ final class BatchQueue {
 
     private func noteSent(through frame: UInt64) {
         var (end, bytes) = (sentOnLane, 0)
-        while end < onLane.count, onLane[end].frame <= frame {
-            bytes += onLane[end].bytes
+        for copy in onLane[end...] {
+            guard copy.frame <= frame else { break }
+            bytes += copy.bytes
             end += 1
         }
         note(.sent, for: sentOnLane..<end, completes: .sent)
@@ -259,13 +267,11 @@ final class BatchQueue {
     private func note(_ status: DeliveryStatus, for range: Range<Int>, completes: Confirmation) {
         guard let batch else { return }
         let first = next - onLane.count
+        var copies: [Copy] = exchange(&self.copies, with: [])
         for position in first + range.lowerBound..<first + range.upperBound {
-            copies[position] = Copy(
-                message: copies[position].message,
-                status: status,
-                isConfirmable: true
-            )
+            (copies[position].status, copies[position].isConfirmable) = (status, true)
         }
+        self.copies = copies
         if batch.confirm == completes { incomplete -= range.count }
     }
 

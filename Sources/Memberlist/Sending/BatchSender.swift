@@ -74,32 +74,35 @@ final class BatchSender {
         let sender = node.sender
         // Looked up once: it sorts the whole table.
         lazy var others = node.otherMembers().map(queue)
-        var previous: (recipients: Recipients, queues: [BatchQueue])?
-        var copies = 0
-        for (index, message) in messages.enumerated() {
-            do throws(SendError) {
-                try sender.checkSize(
-                    of: message.payload,
-                    reliable: message.isReliable,
-                    hasTopic: message.topic != nil
-                )
-                if previous?.recipients.isSpelled(like: message.recipients) != true {
-                    switch message.recipients {
-                    case .everyoneElse: previous = (message.recipients, others)
-                    case .named(let names):
-                        previous = (message.recipients, try sender.members(named: names, queue))
+        var (index, copies): (Int, Int) = (0, 0)
+        // Consecutive messages for the same recipients share one lookup.
+        while index < messages.count {
+            let (first, recipients): (Int, Recipients) = (index, messages[index].recipients)
+            var targets: [BatchQueue] = []
+            repeat {
+                do throws(SendError) {
+                    try sender.checkSize(
+                        of: messages[index].payload,
+                        reliable: messages[index].isReliable,
+                        hasTopic: messages[index].topic != nil
+                    )
+                    if index == first {
+                        targets =
+                            switch recipients {
+                            case .everyoneElse: others
+                            case .named(let names): try sender.members(named: names, queue)
+                            }
                     }
+                } catch {
+                    throw .invalidMessage(index: index, error)
                 }
-            } catch {
-                throw .invalidMessage(index: index, error)
-            }
-            for queue in previous?.queues ?? [] {
-                queue.append(index)
-                copies += 1
-            }
-            guard copies <= BatchOrder.copyLimit else {
-                throw .tooManyCopies(limit: BatchOrder.copyLimit)
-            }
+                copies += targets.count
+                guard copies <= BatchOrder.copyLimit else {
+                    throw .tooManyCopies(limit: BatchOrder.copyLimit)
+                }
+                index += 1
+            } while index < messages.count && recipients.isSpelled(like: messages[index].recipients)
+            for target in targets { target.append(first..<index) }
         }
         return queues
     }
@@ -111,8 +114,19 @@ extension Recipients {
         switch (self, other) {
         case (.everyoneElse, .everyoneElse): true
         case (.named(let ours), .named(let theirs)):
-            ours.elementsEqual(theirs) { MemberName($0) == MemberName($1) }
+            ours.sharesStorage(with: theirs)
+                || ours.elementsEqual(theirs) { MemberName($0) == MemberName($1) }
         default: false
+        }
+    }
+}
+
+extension [String] {
+    fileprivate func sharesStorage(with other: [String]) -> Bool {
+        withUnsafeBufferPointer { ours in
+            other.withUnsafeBufferPointer {
+                ours.baseAddress == $0.baseAddress && ours.count == $0.count
+            }
         }
     }
 }

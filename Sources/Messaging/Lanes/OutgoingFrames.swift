@@ -23,6 +23,8 @@ struct OutgoingFrames: Equatable, Sendable {
     private(set) var bodyBytes = 0
     /// The topic that the present connection has announced last.
     private var topic: String?
+    /// Whether any frame has had a topic; until then, no topics are compared.
+    private var hasHadTopic: Bool = false
 
     var count: Int { frames.count }
     var isEmpty: Bool { frames.isEmpty }
@@ -32,6 +34,7 @@ struct OutgoingFrames: Equatable, Sendable {
     /// Appends a frame, and returns its number.
     @discardableResult
     mutating func append(_ frame: OutgoingFrame) -> UInt64 {
+        if case .some = frame.topic { hasHadTopic = true }
         frames.append(frame)
         count(frame, 1)
         return next - 1
@@ -53,12 +56,12 @@ struct OutgoingFrames: Equatable, Sendable {
         var topic: String? = topic
         var plan = (frames: 0, bytes: 0)
         while plan.frames < limit {
-            let frame: OutgoingFrame = frames[start + plan.frames]
-            var size: Int = frame.byteCount
+            let index: Int = start + plan.frames
+            var size: Int = frames[index].byteCount
             windowRoom -= size
-            if frame.changesTopic(from: topic) {
-                topic = frame.topic
-                size += frame.topicByteCount
+            if hasHadTopic, frames[index].changesTopic(from: topic) {
+                topic = frames[index].topic
+                size += frames[index].topicByteCount
             }
             guard windowRoom >= 0, plan.bytes + size <= room else { break }
             plan.bytes += size
@@ -73,7 +76,7 @@ struct OutgoingFrames: Equatable, Sendable {
         let start = Int(cursor - first)
         for index in start..<start + count {
             let frame: OutgoingFrame = frames[index]
-            if frame.changesTopic(from: topic) {
+            if hasHadTopic, frame.changesTopic(from: topic) {
                 topic = frame.topic
                 frame.writeTopic(to: bytes.bytes(offset...))
                 offset += frame.topicByteCount

@@ -21,7 +21,7 @@ struct Daemon: Sendable {
     let configuration: Configuration
     let logger: Logger
     /// Prints a line of the ping/pong game.
-    let transcript: @Sendable (String) -> Void
+    let transcript: @Sendable ([UInt8]) -> Void
     let supervisor: Supervisor
     /// Reads the configuration again, for a reload.
     let read: @Sendable () throws(StartFailure) -> Configuration

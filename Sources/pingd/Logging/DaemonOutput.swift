@@ -2,7 +2,6 @@
 
 import Dispatch
 import Glibc
-import JSONText
 import Logging
 import Synchronization
 import Terminal
@@ -45,8 +44,8 @@ struct DaemonOutput: Sendable {
         }
     }
 
-    /// Prints a line of the game; control characters in it, which a peer can choose, are escaped.
-    @Sendable func transcribe(_ line: String) { transcript.write(PrintableText.escaping(line)) }
+    /// Prints lines of the game.
+    @Sendable func transcribe(_ lines: [UInt8]) { transcript.write(lines: lines) }
 
     func flush(within limit: DispatchTimeInterval) {
         transcript.flush(within: limit)
@@ -97,14 +96,16 @@ final class LineWriter: Sendable {
     }
 
     /// Adds one line, without its line break, to the backlog.
-    func write(_ line: String) {
+    func write(_ line: String) { write(lines: Array(line.utf8) + [0x0A]) }
+
+    /// Adds lines, each with its line break, to the backlog; drops those that do not fit.
+    func write(lines: [UInt8]) {
         let mustWake = backlog.withLock { backlog in
-            guard line.utf8.count < limitBytes - backlog.bytes.count else {
-                backlog.dropped += 1
-                return false
-            }
-            backlog.bytes.append(contentsOf: line.utf8)
-            backlog.bytes.append(UInt8(ascii: "\n"))
+            let room: Int = max(0, limitBytes - backlog.bytes.count)
+            let end: Int = lines.prefix(room).lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+            backlog.dropped += lines[end...].count { $0 == 0x0A }
+            guard end > 0 else { return false }
+            backlog.bytes += lines[..<end]
             defer { backlog.isWriting = true }
             return !backlog.isWriting
         }
