@@ -230,7 +230,8 @@ import Testing
     private static func beforeAbsentMember(
         _ journal: JournalStore
     ) async throws -> (Station, UInt16) {
-        let one = try await Station.start("node1", journal: journal)
+        // Requests would wait for the restart of a member whose crash was detected.
+        let one = try await Station.start("node1", detectsCrashes: false, journal: journal)
         let two = try await Station.start("node2", join: [one.node.boundAddress])
         try one.sees("node2")
         let port = two.node.port
