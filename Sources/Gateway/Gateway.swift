@@ -192,6 +192,7 @@ package final class Gateway: Sendable {
         services.node?.proxy?.stop()
         services.node?.localServices.stop()
         services.dns?.stop()
+        services.feed.inboxStore?.reportUnstored()
         await services.history.save()
     }
 }

@@ -23,6 +23,7 @@ package final class GatewayServices: NodeDelegate {
     let node: NodeServices?
     /// All routes of the API, the access policy, and the bodies of the server's own refusals.
     let routes: Router
+    var feed: Feed { parts.feed }
     private let parts: GatewayParts
     private let observing: ObserverRoutes?
     private let server = ServerReference()

@@ -80,8 +80,7 @@ package struct JournalLimits: Equatable, Sendable {
 
     /// The limits on a disk that has this many bytes for the database.
     ///
-    /// The inbox takes half of them at most. On a full disk no consumer could acknowledge, so the
-    /// backlog would never shrink.
+    /// The inbox takes half of them at most, and leaves the rest to the outbox and other programs.
     func fitted(toDisk bytes: Int) -> JournalLimits {
         var limits = self
         if fitsInboxToDisk { limits.inboxBytes = min(inboxBytes, max(recent.bytes, bytes / 2)) }

@@ -40,9 +40,7 @@ package final class JournalStore: Sendable {
         let now = clock()
         let fresh = JournalState(identity: identity, firstSequence: firstSequence, wall: now.wall)
         let (state, run) = try file.prepare(fresh: fresh, at: now)
-        let limits = limits.fitted(
-            toDisk: file.bytes + min(BackupFile.freeBytes(in: directory), .max / 2)
-        )
+        let limits = limits.fitted(toDisk: file.bytes + DiskSpace(at: directory).free)
         path = file.path
         self.limits = limits
         self.clock = clock
@@ -101,13 +99,13 @@ package final class JournalStore: Sendable {
         remote.post { loop in _ = loop.schedule(at: loop.now + wait, body) }
     }
 
-    /// Finds out whether a restart would find the journal's files, on its thread.
+    /// Finds out whether the journal can store messages, on its thread.
     ///
-    /// Calls `completion` with the error if not. Every write does the same by itself.
-    package func checkPlace(_ completion: @escaping @Sendable (JournalError?) -> Void) {
+    /// Calls `completion` with the error if not.
+    package func check(_ completion: @escaping @Sendable (JournalError?) -> Void) {
         let isPosted = remote.post { loop in
             do throws(JournalError) {
-                try (loop.resident as? Writer)?.requirePlace()
+                try (loop.resident as? Writer)?.check()
                 completion(nil)
             } catch {
                 completion(error)
@@ -200,13 +198,16 @@ package struct JournalOperation<Answer: Sendable>: Sendable {
     ///
     /// One that only reads is answered on a full disk too.
     let isWriting: Bool
+    /// Whether it stores new messages, which must leave the disk's reserve.
+    var isAdding: Bool = false
     let body: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer
 
     static func writing(
         bytes: Int = 0,
+        isAdding: Bool = false,
         _ body: @escaping @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer
     ) -> Self {
-        Self(bytes: bytes + 64, isWriting: true, body: body)
+        Self(bytes: bytes + 64, isWriting: true, isAdding: isAdding, body: body)
     }
 
     static func reading(

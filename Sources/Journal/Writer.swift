@@ -64,6 +64,14 @@ final class Writer {
         // A damaged file is not touched again.
         if let trouble, !trouble.canGoOn { return refuse(batch, trouble) }
         let isWriting = batch.contains(where: \.isWriting)
+        let adding = batch.filter(\.isAdding)
+        if isWriting, !makeRoom(for: adding.reduce(0) { $0 + $1.bytes }), !adding.isEmpty {
+            trouble = .diskFull(file: file.path)
+            queue.backups.interrupt()
+            refuse(adding, .diskFull(file: file.path))
+            if adding.count < batch.count { perform(batch.filter { !$0.isAdding }) }
+            return
+        }
         do throws(JournalError) {
             if isWriting {
                 // Otherwise senders would be told that something is stored which a restart does not
@@ -122,8 +130,22 @@ final class Writer {
         }
     }
 
+    /// Throws if no message could be stored now; after a failure it tries a write.
+    func check() throws(JournalError) {
+        if let trouble, !trouble.canGoOn { throw trouble }
+        try requirePlace()
+        guard makeRoom(for: 0) else { throw .diskFull(file: file.path) }
+        guard trouble != nil else { return }
+        _ = try transact([], isWriting: true)
+        trouble = nil
+    }
+
+    private func makeRoom(for bytes: Int) -> Bool {
+        file.makeRoom(for: bytes, isCopying: queue.backups.isCopying)
+    }
+
     /// Throws if the files were deleted, moved or replaced since the journal was opened.
-    func requirePlace() throws(JournalError) {
+    private func requirePlace() throws(JournalError) {
         guard file.place == place else { throw .misplaced(file: file.path) }
     }
 
@@ -175,6 +197,7 @@ struct QueuedOperation: Sendable {
 
     let bytes: Int
     let isWriting: Bool
+    let isAdding: Bool
     /// When the operation was queued.
     let time: ClockReading
     let run: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Completion
@@ -186,7 +209,7 @@ struct QueuedOperation: Sendable {
         _ completion: @escaping @Sendable (Result<Answer, JournalError>) -> Void
     ) {
         bytes = operation.bytes
-        isWriting = operation.isWriting
+        (isWriting, isAdding) = (operation.isWriting, operation.isAdding)
         self.time = time
         run = { transaction throws(StorageFailure) in
             let answer = try operation.body(&transaction)

@@ -255,7 +255,8 @@ extension PingctlError {
     /// What went wrong, without what to do; `server` is named where there are several nodes.
     func problem(at server: GatewayURL?) -> String {
         if case .problem(let problem) = self {
-            return (server.map { "\($0): " } ?? "") + problem.detail
+            let detail = problem.detail.dropLast(problem.detail.hasSuffix(".") ? 1 : 0)
+            return (server.map { "\($0): " } ?? "") + detail
         }
         let sentence = sentence
         return sentence.firstRange(of: "; ").map { String(sentence[..<$0.lowerBound]) } ?? sentence

@@ -119,6 +119,18 @@ import Testing
         }
     }
 
+    @Test func `an inbox that was read is not full, although its senders have given up`()
+        async throws
+    {
+        try await Self.run({ $0.inboxMessages = 100 }) { pair async throws in
+            try pair.send(0..<500)
+            try eventually("the refusal") { try pair.findings(pair.two).contains("inbox-full") }
+            #expect(try pair.one.served.ask("DELETE /outbox/node2").status == 200)
+            _ = try pair.consume(90)
+            #expect(try !pair.findings(pair.two).contains("inbox-full"))
+        }
+    }
+
     @Test func `a consumer that has lost messages is an error, with their number`() async throws {
         try await Self.run({ $0.inboxMessages = 10 }) { pair async throws in
             #expect(try pair.two.served.ask("GET /messages?consumer=jobs").status == 200)
@@ -146,6 +158,7 @@ import Testing
             }
             try pair.send(0..<50, Self.delivered)
             #expect(try pair.page("peek=true").messages.count == 50)
+            #expect(try pair.two.served.ask("HEAD /messages").status == 200)
             let looking = try EventReader(
                 pair.two.gateway.address,
                 "/events?after=0&types=message&peek=true"

@@ -143,9 +143,9 @@ import Testing
         try await folder.once(limits) { journal async throws in
             #expect(try await store(10, in: journal, durable: true) == 0)
             folder.wall += 1
-            #expect(try await store(10, in: journal, durable: true) == 10)
-            #expect(try await journal.perform(.unread(limit: 1)).lost == 10)
-            #expect(try await journal.perform(.consumers()).map(\.lost) == (isConsumer ? [10] : []))
+            #expect(try await store(13, in: journal, durable: true) == 13)
+            #expect(try await journal.perform(.unread(limit: 1)).lost == 13)
+            #expect(try await journal.perform(.consumers()).map(\.lost) == (isConsumer ? [13] : []))
         }
     }
 

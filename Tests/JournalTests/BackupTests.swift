@@ -118,7 +118,7 @@ struct BackupTests {
 
     private func place(of journal: JournalStore) async -> JournalError? {
         await withCheckedContinuation { continuation in
-            journal.checkPlace { continuation.resume(returning: $0) }
+            journal.check { continuation.resume(returning: $0) }
         }
     }
 

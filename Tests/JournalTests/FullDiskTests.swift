@@ -32,7 +32,8 @@ struct FullDiskTests {
         let other = folder.path + "/other/journal.sqlite"
         let lines = [
             "full: the disk of \(file) is full; free some space, goes on: true",
-            "still full: true", "readable: true", "says so: true", "goes on: true",
+            "still full: true", "readable: true", "says so: true", "consumed: true",
+            "goes on: true",
             "kept: true, some: true",
             "a new one: the disk of \(other) is full; free some space",
             "kept: true", "",

@@ -18,6 +18,7 @@ enum Filling {
         Lines.write("still full: \(again == trouble)")
         Lines.write("readable: \(try await kept(journal) == stored)")
         Lines.write("says so: \(journal.statistics.trouble == trouble)")
+        Lines.write("consumed: \(try await consume(journal) == stored)")
 
         unlink(ballast)
         stored.append(try await append(journal))
@@ -82,6 +83,18 @@ enum Filling {
         guard case .stored(let sequence) = try await journal.perform(.receive([(message, nil)]))[0]
         else { return 0 }
         return sequence
+    }
+
+    /// Leases and acknowledges every message, one at a time.
+    private static func consume(_ journal: JournalStore) async throws(JournalError) -> [UInt64] {
+        var numbers: [UInt64] = []
+        while case .leased(let lease) = try await journal.perform(
+            .lease(to: "jobs", limit: 1, payloadBytes: .max, for: .seconds(600))
+        ), let number = lease.entries.first?.sequence {
+            _ = try await journal.perform(.acknowledge([number], by: "jobs"))
+            numbers.append(number)
+        }
+        return numbers
     }
 
     private static func kept(_ journal: JournalStore) async throws(JournalError) -> [UInt64] {

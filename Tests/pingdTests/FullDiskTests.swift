@@ -65,6 +65,12 @@ struct FullDiskTests {
         }
         try receiver.wait(for: "GET /readyz") { $0.status == 200 }
         #expect(try receiver.inboxCount == delivered + 1)
+
+        // A disk that another program fills is reported before a message fails.
+        let file = open(filler, O_CREAT | O_WRONLY | O_CLOEXEC, 0o600)
+        while write(file, payload, payload.utf8.count) > 0 {}
+        close(file)
+        #expect(try receiver.ask("GET /readyz").status == 503)
         for program in [sender.program, receiver.program] {
             program.send(signal: SIGTERM)
             #expect(try program.waitForExit() == 0)

@@ -102,10 +102,9 @@ struct StorageFindings {
                 of: node.name,
                 "The consumer \(consumer.name) of \(node.name) is \(messages) messages behind"
                     + (holdsMuch ? ", and they fill the inbox." : "."),
-                advice: "Start more programs that read as this consumer, or delete it.",
-                evidence: [
-                    "Its last request was at least \(Self.text(idle)) ago.", rule(after: idle),
-                ]
+                advice: "Start more programs that read as this consumer, or delete it. "
+                    + rule(after: idle),
+                evidence: ["Its last request was at least \(Self.text(idle)) ago."]
             )
         }
     }
@@ -123,11 +122,9 @@ struct StorageFindings {
                 .warning,
                 of: node.name,
                 "\(topic.messages) durable messages\(subject) wait at \(node.name) for a reader.",
-                advice: "Start their reader, or send them only to members that have one.",
-                evidence: [
-                    "No reader has fetched one for \(Self.text(topic.idle)).",
-                    rule(after: topic.idle),
-                ]
+                advice: "Start their reader, or send them only to members that have one. "
+                    + rule(after: topic.idle),
+                evidence: ["No reader has fetched one for \(Self.text(topic.idle))."]
             )
         }
     }
@@ -141,7 +138,7 @@ struct StorageFindings {
         let left = stored.limits.readerTimeout - idle
         let time =
             left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
-        return "\(time), a full inbox deletes them (reader-timeout)."
+        return "\(time), a full inbox deletes these messages (reader-timeout)."
     }
 
     private static func text(_ time: Duration) -> String {
@@ -182,7 +179,7 @@ struct StorageFindings {
                 of: node.name,
                 "\(recipient.held.messages) durable messages for \(recipient.name) wait at "
                     + "\(node.name), because \(reason.sentence).",
-                advice: Self.advice(reason),
+                advice: Self.advice(reason, for: recipient.name),
                 evidence: (isFilling
                     ? ["They fill more than half of that member's share of the outbox."] : [])
                     + ["The oldest expires in \(Self.text(recipient.timeLeft))."]
@@ -191,11 +188,11 @@ struct StorageFindings {
         return Array(findings.prefix(Self.shownRecipients))
     }
 
-    private static func advice(_ reason: OutboxReason) -> String {
+    private static func advice(_ reason: OutboxReason, for member: String) -> String {
         switch reason {
         case .memberAway: "Bring the member back, or cancel them with pingctl outbox cancel."
         case .sending: "Send less; pingctl outbox shows whether they get fewer."
-        case .inboxFull, .notConfirmed: "Ask that member why: pingctl status --node NAME."
+        case .inboxFull, .notConfirmed: "Ask that member why: pingctl status --node \(member)."
         }
     }
 

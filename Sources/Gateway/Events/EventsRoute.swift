@@ -28,7 +28,7 @@ struct EventsRoute: Sendable {
             ],
             body: EventFrame.opening(at: place, gap)
         )
-        let feed = feed
+        let (feed, isPeeking) = (feed, query.isPeeking || request.method == .head)
         return .stream(
             head,
             ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in
@@ -42,7 +42,7 @@ struct EventsRoute: Sendable {
                     names: query.names,
                     into: &content,
                     room: bytes,
-                    isPeeking: query.isPeeking
+                    isPeeking: isPeeking
                 )
                 switch reading {
                 case .caughtUp: return .wait

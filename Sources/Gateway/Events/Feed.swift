@@ -285,7 +285,7 @@ package final class Feed: Sendable {
     /// once or on the journal's thread.
     func findTrouble(_ completion: @escaping @Sendable (JournalError?) -> Void) {
         guard let journal, trouble == nil else { return completion(trouble) }
-        journal.checkPlace(completion)
+        journal.check(completion)
     }
 
     /// See `Inbox.page`.

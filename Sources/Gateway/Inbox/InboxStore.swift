@@ -155,6 +155,16 @@ final class InboxStore: Sendable {
         return enqueue(arrival)
     }
 
+    /// Logs the messages that wait for a failing journal and that no sender has kept.
+    func reportUnstored() {
+        let count = state.withLock { state in
+            guard state.trouble != nil else { return 0 }
+            return state.waiting.reduce(0) { $0 + ($1.positions.isEmpty ? $1.messages.count : 0) }
+        }
+        guard count > 0 else { return }
+        logger.error("messages that could not be stored are lost", metadata: ["count": "\(count)"])
+    }
+
     private func enqueue(_ arrival: Arrival) -> Bool {
         let (isEnqueued, isFirst) = state.withLock { state in
             guard state.trouble?.canGoOn != false,

@@ -26,7 +26,9 @@ struct MessagesRoute: Sendable {
         if let wanted = try ConsumerQueue.Wanted(request.query) {
             return try lease(wanted, request)
         }
-        return list(try MessagesQuery(request.query))
+        var query = try MessagesQuery(request.query)
+        if request.method == .head { query.isPeeking = true }
+        return list(query)
     }
 
     /// Leases messages to a named consumer, which needs the permission to send.

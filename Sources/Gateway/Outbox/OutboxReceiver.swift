@@ -23,8 +23,8 @@ final class OutboxReceiver: Sendable {
 
     private struct State: Sendable {
         var outboxes: OutboxDuplicateFilter = OutboxDuplicateFilter()
-        /// When the inbox was last full, unless a whole batch has fitted since.
-        var refusedAt: Instant?
+        /// When the inbox was last full and what it owed, unless a whole batch has fitted since.
+        var refusal: (at: Instant, backlog: Int)?
     }
 
     private let feed: Feed
@@ -33,21 +33,25 @@ final class OutboxReceiver: Sendable {
 
     init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
 
-    private static func isRefusing(_ state: State) -> Bool {
-        state.refusedAt.map { MonotonicClock.now - $0 < refusalMemory } ?? false
+    private var backlog: Int { feed.journal?.statistics.backlog.total.messages ?? 0 }
+
+    /// Whether a batch was refused lately, and readers have not taken half of the backlog since.
+    private var isFull: Bool {
+        guard let refusal = state.withLock({ $0.refusal }) else { return false }
+        return MonotonicClock.now - refusal.at < Self.refusalMemory && backlog > refusal.backlog / 2
     }
 
-    private static let metrics: [Metric<State>] = [
+    private static let metrics: [Metric<Bool>] = [
         .gauge(
             "inbox_full",
             "1 while durable messages wait at their senders for room in the inbox.",
             named: .inboxFull
         ) {
-            isRefusing($0) ? 1 : 0
+            $0 ? 1 : 0
         }
     ]
 
-    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+    var readings: Readings { Readings(Self.metrics, of: isFull) }
 
     /// Stores a batch; its sender keeps the messages until this returns.
     func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
@@ -56,7 +60,7 @@ final class OutboxReceiver: Sendable {
         let outcome = try await store(batch, of: request.caller)
         node.countDurable(received: outcome.new)
         let isWhole = outcome.held == batch.entries.count
-        state.withLock { $0.refusedAt = isWhole ? nil : MonotonicClock.now }
+        state.withLock { [backlog] in $0.refusal = isWhole ? nil : (MonotonicClock.now, backlog) }
         guard isWhole else {
             throw .failed(InboxFull(held: outcome.held, highest: reply.highest).text)
         }

@@ -18,7 +18,7 @@ extension JournalOperation {
     package static func receive(_ messages: [(JournalMessage, StreamPosition?)]) -> Self
     where Answer == [AppendResult] {
         let bytes = messages.reduce(0) { $0 + $1.0.size + ($1.1?.peer.utf8.count ?? 0) }
-        return .writing(bytes: bytes) { journal throws(StorageFailure) in
+        return .writing(bytes: bytes, isAdding: true) { journal throws(StorageFailure) in
             var results: [AppendResult] = []
             results.reserveCapacity(messages.count)
             var appender = InboxAppender()

@@ -158,19 +158,24 @@ extension JournalTransaction {
     /// They may always take half of it, so that a flood of others cannot keep them out. One always
     /// fits, or a message above the limit would hold up its sender's outbox until it expires.
     private func hasRoom(forDurable more: Amount) -> Bool {
-        let (limit, durable) = (limits.inbox, state.backlog.durable + more)
-        let room = Amount.max(limit / 2, limit - limit / 10 - state.backlog.others)
-        return durable.messages == 1 || !durable.exceeds(room)
+        state.backlog.durable.messages + more.messages == 1
+            || !shortage(forDurable: more).exceeds(.zero)
     }
 
-    /// Returns whether there is room, for which it deletes the oldest segments without readers.
+    private func shortage(forDurable more: Amount) -> Amount {
+        let limit = limits.inbox
+        let room = Amount.max(limit / 2, limit - limit / 10 - state.backlog.others)
+        return state.backlog.durable + more - room
+    }
+
+    /// Returns whether there is room, for which it deletes the oldest messages without readers.
     mutating func makeRoom(forDurable more: Amount) throws(StorageFailure) -> Bool {
         if hasRoom(forDurable: more) { return true }
         for hold in [Segment.Hold.owed, .durable] {
             while !hasRoom(forDurable: more), let segment = try oldest(hold),
                 try isAbandoned(segment)
             {
-                try drop(segment)
+                try drop(segment, until: shortage(forDurable: more))
             }
         }
         return hasRoom(forDurable: more)
@@ -224,15 +229,15 @@ extension JournalTransaction {
         try segments("WHERE hold = ? ORDER BY last", [hold.stored]) { _ in true }.first
     }
 
-    /// Deletes the first messages of a segment until `excess` is gone; without it, all.
+    /// Deletes the first messages of a segment until `excess` is gone.
     ///
     /// Counts them as lost for each consumer that has not had them. A leased message is lost only
     /// if its lease expires.
-    private mutating func drop(_ segment: Segment, until excess: Amount? = nil)
+    private mutating func drop(_ segment: Segment, until excess: Amount)
         throws(StorageFailure)
     {
         var gone = segment.amount
-        if let excess, segment.count > 1, !excess.exceeds(gone) {
+        if segment.count > 1, !excess.exceeds(gone) {
             gone = .zero
             try read(segment, from: segment.first) { entry in
                 gone += Amount(messages: 1, bytes: entry.message.size)

@@ -14,7 +14,7 @@ extension JournalOperation {
         let amounts = OutboxPost.amounts(of: posts).map { (name: $0.text, amount: $1) }
             .sorted { $0.name < $1.name }
         let bytes = amounts.reduce(0) { $0 + $1.amount.bytes }
-        return .writing(bytes: bytes) { journal throws(StorageFailure) in
+        return .writing(bytes: bytes, isAdding: true) { journal throws(StorageFailure) in
             let all = journal.state.outbox
             let share = journal.limits.outboxShare(whileHolding: all)
             var (refused, total): (Set<String>, Amount) = ([], all)

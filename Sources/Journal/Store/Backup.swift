@@ -138,7 +138,7 @@ final class BackupFile {
             connection.obey(interruption)
             let pages = try connection.row("PRAGMA page_count")?.count(0) ?? 0
             let needed = limits.backupRoom(forDataBytes: pages * 4_096)
-            let free = Self.freeBytes(in: directory)
+            let free = DiskSpace(at: directory).free
             guard free >= needed else {
                 shortage = .noRoomForBackup(directory: directory, needed: needed, free: free)
                 throw StorageFailure(code: 13, words: "no room for a copy")
@@ -167,11 +167,5 @@ final class BackupFile {
     /// Removes a copy that a crash has left in a data directory.
     static func removeLeftover(in directory: String) {
         for suffix in ["", "-journal"] { unlink(directory + name + suffix) }
-    }
-
-    static func freeBytes(in directory: String) -> Int {
-        var status = statvfs()
-        guard statvfs(directory, &status) == 0 else { return .max }
-        return Int(clamping: UInt64(status.f_bavail) &* UInt64(status.f_frsize))
     }
 }

@@ -209,6 +209,19 @@ struct JournalFile: ~Copyable {
         return pages - free + limits.batchBytes / 4_096 >= limit
     }
 
+    /// Whether the disk has room for this many bytes of messages, besides its reserve.
+    ///
+    /// Where room is short it empties the log, whose pages would not fit into the database later.
+    func makeRoom(for bytes: Int, isCopying: Bool) -> Bool {
+        var disk = DiskSpace(at: path)
+        if disk.free >= logBytes + 2 * bytes + disk.reserve { return true }
+        if logBytes > 0, !isCopying, (try? connection.emptyLog()) == true {
+            disk = DiskSpace(at: path)
+        }
+        let unused = (try? connection.row("PRAGMA freelist_count")?.count(0)) ?? 0
+        return disk.free >= bytes + max(0, bytes - unused * 4_096) + disk.reserve
+    }
+
     /// The size of the write-ahead log in bytes.
     var logBytes: Int { Self.size(of: path + "-wal") }
 

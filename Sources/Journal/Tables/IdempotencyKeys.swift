@@ -26,7 +26,8 @@ extension JournalOperation {
         digest: [UInt8],
         _ response: @escaping @Sendable (Answer) -> StoredResponse?
     ) -> Self {
-        .writing(bytes: bytes + key.utf8.count) { journal throws(StorageFailure) in
+        .writing(bytes: bytes + key.utf8.count, isAdding: isAdding) {
+            journal throws(StorageFailure) in
             let answer = try body(&journal)
             guard let response = response(answer) else { return answer }
             try journal.finish(try journal.add(key, digest), response)

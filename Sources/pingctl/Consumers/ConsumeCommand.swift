@@ -17,7 +17,8 @@ struct ConsumeCommand: TableCommand {
 
             Without a command, a message is acknowledged when it has been shown. In a pipe, that \
             is when the program behind it has read the line; a slow one gets few messages at a \
-            time, so that several share the work (not with -o json).
+            time, so that several share the work (not with -o json). Lines in that program's \
+            read buffer are lost if it dies; give it as a command if none may be lost.
 
             With a command after --, pingctl runs it once for each message, with the message as \
             standard input. Exit code 0 acknowledges the message. A command that runs longer than \
@@ -169,7 +170,7 @@ extension LeaseBody {
         if lost > 0 {
             sentences.append(
                 "the inbox dropped \(messages(lost)) before the consumer was done "
-                    + "(pingd --inbox-messages, --inbox-bytes)"
+                    + "(pingd --inbox-messages, --inbox-bytes, --reader-timeout)"
             )
         }
         if dead > 0 {

@@ -46,11 +46,12 @@ struct LineSender {
                 progress.show(count: totals.messages, "messages", stays: input.pauses)
             }
         } catch {
-            reportStop(in: input)
+            let canGoOn: Bool = if case .otherLines = error { false } else { true }
+            reportStop(in: input, canGoOn: canGoOn)
             throw error
         }
         if Signals.haveInterrupted {
-            reportStop(in: input)
+            reportStop(in: input, canGoOn: true)
             Signals.endAsInterrupted()
         }
         progress.clear()
@@ -155,12 +156,13 @@ struct LineSender {
     }
 
     /// Says how far the run has come, and how to go on.
-    private mutating func reportStop(in input: InputLines) {
+    private mutating func reportStop(in input: InputLines, canGoOn: Bool) {
         progress.clear()
         if lastAnswered != nil { totals.show(in: session) }
         let place: String = lastAnswered.map { "after line \($0)" } ?? "at the beginning"
         let doubt: String = doubtful.map { "; \($0) may have been sent" } ?? ""
-        let step: String = hasKey && order.isDurable ? "; another run sends only the rest" : ""
+        let step: String =
+            canGoOn && hasKey && order.isDurable ? "; another run sends only the rest" : ""
         complain("stopped \(place) of \(input.name)\(doubt)\(step)")
     }
 

@@ -214,8 +214,9 @@ enum MessageSettings: SettingGroup {
             .help("Do not answer the demo's pings."),
         Setting("inbox-messages", \.inboxMessages, .number(1...1_000_000))
             .help(
-                "Messages that GET /messages keeps; the oldest are removed first. (default: 10000, "
-                    + "and with --data-dir also those that wait for a reader)"
+                "Messages that GET /messages keeps; the oldest are removed first, but with "
+                    + "--data-dir durable ones wait at their senders. (default: 10000, and "
+                    + "with --data-dir also those that wait for a reader)"
             ),
         Setting("inbox-bytes", \.inboxBytes, .size(1_024...64 << 30))
             .help(

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+
+/// The room on the disk of a file.
+struct DiskSpace {
+    /// Stands for the size of a disk that reports none.
+    private static let unknown: Int = .max / 2
+
+    /// Bytes that this process may still write.
+    let free: Int
+    /// Free bytes that new messages leave, because leases and acknowledgements are writes too.
+    ///
+    /// Without them no consumer could shrink a backlog that has filled the disk.
+    let reserve: Int
+
+    init(at path: String) {
+        var status = statvfs()
+        guard statvfs(path, &status) == 0, status.f_blocks > 0 else {
+            (free, reserve) = (Self.unknown, 0)
+            return
+        }
+        func bytes(_ blocks: UInt) -> Int {
+            min(Self.unknown, Int(clamping: blocks &* status.f_frsize))
+        }
+        free = bytes(geteuid() == 0 ? status.f_bfree : status.f_bavail)
+        reserve = min(4 << 20, bytes(status.f_blocks) / 8)
+    }
+}
