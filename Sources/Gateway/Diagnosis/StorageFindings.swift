@@ -49,7 +49,7 @@ struct StorageFindings {
                     .messagesLost,
                     .error,
                     of: node.name,
-                    "The consumer \($0.name) of \(node.name) has lost \($0.lost) messages.",
+                    "The consumer \($0.name) of \(node.name) has lost \(Self.text($0.lost)).",
                     advice:
                         "Keep the consumer running, or delete it. Send as durable what must not be "
                         + "lost, or raise inbox-bytes and inbox-messages."
@@ -61,8 +61,8 @@ struct StorageFindings {
                     .messagesLost,
                     .error,
                     of: node.name,
-                    "\(node.name) has deleted \(stored.unread.lost) durable messages that no "
-                        + "reader had fetched.",
+                    "\(node.name) has deleted \(Self.text(stored.unread.lost, "durable message")) "
+                        + "that no reader had fetched.",
                     advice: "Start their reader, or send them only to members that have one."
                 )
             )
@@ -100,7 +100,7 @@ struct StorageFindings {
                 .consumerBehind,
                 .warning,
                 of: node.name,
-                "The consumer \(consumer.name) of \(node.name) is \(messages) messages behind"
+                "The consumer \(consumer.name) of \(node.name) is \(Self.text(messages)) behind"
                     + (holdsMuch ? ", and they fill the inbox." : "."),
                 advice: "Start more programs that read as this consumer, or delete it. "
                     + rule(after: idle),
@@ -121,7 +121,8 @@ struct StorageFindings {
                 .messagesUnread,
                 .warning,
                 of: node.name,
-                "\(topic.messages) durable messages\(subject) wait at \(node.name) for a reader.",
+                "\(node.name) keeps \(Self.text(topic.messages, "durable message"))\(subject) for "
+                    + "a reader.",
                 advice: "Start their reader, or send them only to members that have one. "
                     + rule(after: topic.idle),
                 evidence: ["No reader has fetched one for \(Self.text(topic.idle))."]
@@ -139,6 +140,10 @@ struct StorageFindings {
         let time =
             left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
         return "\(time), a full inbox deletes these messages (reader-timeout)."
+    }
+
+    private static func text(_ count: some BinaryInteger, _ noun: String = "message") -> String {
+        "\(count) \(noun)\(count == 1 ? "" : "s")"
     }
 
     private static func text(_ time: Duration) -> String {
@@ -177,8 +182,8 @@ struct StorageFindings {
                 isFilling ? .outboxFilling : .outboxBlocked,
                 .warning,
                 of: node.name,
-                "\(recipient.held.messages) durable messages for \(recipient.name) wait at "
-                    + "\(node.name), because \(reason.sentence).",
+                "\(node.name) keeps \(Self.text(recipient.held.messages, "durable message")) for "
+                    + "\(recipient.name), because \(reason.sentence).",
                 advice: Self.advice(reason, for: recipient.name),
                 evidence: (isFilling
                     ? ["They fill more than half of that member's share of the outbox."] : [])
