@@ -78,6 +78,8 @@ struct CauseTests {
                         within: .untilSynced
                     ) {
                         last = try findings(path, of: node)
+                        // That warning is true as well, from the tenth such packet on.
+                        if cause == "other-key" { last.removeAll { $0.code == "foreign-packets" } }
                         return last.map(\.code) == [cause] && last[0].member == "db-1"
                     }
                 } catch {
