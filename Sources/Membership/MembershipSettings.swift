@@ -37,6 +37,8 @@ package struct MembershipSettings: Sendable, Equatable {
     package var reportsEvidence = false
     /// Whether a ping to a suspect names the accusation (Lifeguard IV.C); off as above.
     package var accusesInPings = true
+    /// Probes in a row that a member must fail before a starved node accuses it (`Starvation`).
+    package var probesWhenStarved: Int = 3
     /// Whether members whose port refuses connections are declared dead at once (protocol §11.6).
     ///
     /// Not in memberlist; see `CrashCheck`.

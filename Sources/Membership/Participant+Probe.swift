@@ -68,6 +68,10 @@ extension Participant {
             return
         }
         probeOverdue = false
+        if let member = doubted.flatMap({ table[$0.name] }), member.state == .alive {
+            return beginProbe(of: member, at: now)
+        }
+        doubted = nil
         guard let slot = nextToProbe(at: now) else { return }
         beginProbe(of: table[slot], at: now)
     }
@@ -213,6 +217,7 @@ extension Participant {
             if awaited.directRefused { credit = 0 }
         }
         awareness.adjust(by: credit)
+        doubted = nil
         endProbe(answer, at: now)
     }
 
@@ -223,6 +228,7 @@ extension Participant {
         at now: Instant
     ) {
         noteVerdict(isFailed: !awaited.streamAnswered, at: now)
+        let failures = (doubted.take()?.failures ?? 0) + 1
         if awaited.streamAnswered {
             statistics.probesSavedByStream += 1
             awareness.adjust(by: awaited.directRefused ? 0 : -1)
@@ -235,7 +241,11 @@ extension Participant {
                 node: target.name,
                 from: name
             )
-            applySuspect(suspicion, isOwn: true, at: now)
+            if starvation.holds(at: now), failures < settings.probesWhenStarved {
+                doubted = (target.name, failures)
+            } else {
+                applySuspect(suspicion, isOwn: true, at: now)
+            }
         }
         endProbe(nil, at: now)
     }

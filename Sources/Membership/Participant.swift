@@ -66,6 +66,9 @@ package struct Participant: Sendable {
     var record: ProbeRecord?
     /// The last pause of this process.
     var lastPause: (endedAt: Instant, length: Duration)?
+    var starvation: Starvation = Starvation()
+    /// The member that has failed the last probes of this starved node, and is probed again.
+    var doubted: (name: MemberName, failures: Int)?
     var leaveFinished = false
     var probeTicker: Ticker
     var gossipTicker: Ticker
@@ -251,6 +254,7 @@ extension Participant {
     /// Prolongs timers by a pause of this process, in which it could not receive anything.
     mutating func forgivePause(at now: Instant) {
         guard let due = nextDeadline else { return }
+        starvation.noteTimer(due: due, at: now)
         let pause = now - due
         guard pause > Self.pauseThreshold else { return }
         statistics.pauses += 1

@@ -47,7 +47,7 @@ extension Cluster {
         call(number) { $0.advance(to: $1) }
     }
 
-    private mutating func readInbox(of number: Int) {
+    mutating func readInbox(of number: Int) {
         let waiting = nodes[number].inbox
         nodes[number].inbox = []
         for delivery in waiting { receive(delivery, at: number) }

@@ -21,6 +21,7 @@ extension Cluster {
             guard let other = SimulatedNode.number(at: endpoint) else { return }
             dial(other, for: stream, from: number, purpose)
         case .report(let change):
+            if let processor = settings.processor { counts.processorTime += processor.change }
             observe(change, by: number)
             tellSerf(change, of: number)
         case .finished(let operation):
@@ -150,8 +151,9 @@ extension Cluster {
         guard node.isUp else { return refuse(delivery, by: number) }
         let isOwnTimer = if case .streamEnds = delivery { true } else { false }
         let waits = node.isPaused || !isOwnTimer && !node.isResponsive
-        guard waits else { return receive(delivery, at: number) }
+        guard waits || settings.processor != nil else { return receive(delivery, at: number) }
         if node.inbox.count < SimulatedNode.maximumWaiting { node.inbox.append(delivery) }
+        if !waits { waitForProcessor(number) }
     }
 
     /// A dialer is told that its connection was refused; all else is lost.

@@ -29,6 +29,7 @@ package struct Cluster {
     var random: SplitMix64
     var events = EventSchedule()
     var slownesses = 0
+    var runQueue: RunQueue = RunQueue()
 
     package init(_ settings: ClusterSettings, seed: UInt64) {
         self.settings = settings
@@ -94,6 +95,7 @@ package struct Cluster {
         case .delivery(let delivery, let number): arrive(delivery, at: number)
         case .rejoin(let number, let life): rejoin(number, life: life)
         case .window(let number, let slowness): toggleWindow(number, slowness: slowness)
+        case .processorFree: runNextNode()
         case .fault(let fault, let number): apply(fault, number: number)
         case .end(let number, let life):
             if nodes[number].life == life, nodes[number].participant.isLeaving {
@@ -109,6 +111,7 @@ package struct Cluster {
     ) rethrows {
         let node = nodes[number]
         let outputs = try body(&node.participant, now + node.clockAhead)
+        if let processor = settings.processor { counts.processorTime += processor.call }
         for output in outputs { carryOut(output, of: number) }
         check(number)
     }
@@ -143,6 +146,11 @@ package struct Cluster {
         guard node.wakeAt == now else { return }
         node.wakeAt = nil
         guard node.isUp, !node.isPaused else { return }
+        if settings.processor == nil { advance(number) } else { waitForProcessor(number) }
+    }
+
+    /// Fires the timers of a node that are due.
+    mutating func advance(_ number: Int) {
         call(number) { $0.advance(to: $1) }
         callSerf(number) { $0.advance(to: $1) }
     }
@@ -253,12 +261,15 @@ package struct ClusterSettings: Sendable {
     package var unprotected: Set<Int> = []
     /// Whether nodes keep a record of each link, as a gateway does.
     package var measuresLinks = false
+    /// What the nodes' work costs; `nil`: it takes no time.
+    package var processor: SharedProcessor?
 
     package init(nodes: Int) { self.nodes = nodes }
 
-    /// Whether the plan and the network give no reason to suspect a member.
+    /// Whether plan, network and processor give no reason to suspect a member.
     var isFaultless: Bool {
         plan.steps.isEmpty && conditions.loss == 0 && conditions.reordering == 0
+            && processor == nil
     }
 }
 
@@ -276,6 +287,8 @@ package struct ClusterCounts: Equatable, Sendable {
     package internal(set) var observations = 0
     /// Verdicts of a crash on a process that has never ended; counted only with evidence.
     package internal(set) var wrongCrashes: Int = 0
+    /// The time for which nodes have had the shared processor.
+    package internal(set) var processorTime: Duration = .zero
 
     package init() {}
 

@@ -55,6 +55,8 @@ enum Event {
     case rejoin(Int, life: Int)
     /// A slow node's window opens or closes.
     case window(Int, slowness: Int)
+    /// A node's turn on the shared processor ends.
+    case processorFree
     indirect case fault(Fault, number: Int)
     /// The process ends, after a leave or after the time allowed for it.
     case end(Int, life: Int)

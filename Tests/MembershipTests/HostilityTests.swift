@@ -106,6 +106,8 @@ import Wire
         settings.maximumRelays = 5
         settings.checksVersions = seed.isMultiple(of: 2)
         if !settings.checksVersions { settings.maximumIncarnationJump = 0 }
+        // Timers fire late here, so the other seeds are starved, and make fewer rounds of probes.
+        if seed > 4 { settings.probesWhenStarved = 1 }
         settings.deadNodeReclaimTime = .seconds(1)
         settings.gossipToTheDeadTime = .seconds(1)
         var participant = Participant.fixture(settings, seed: seed, peers: 4)

@@ -63,6 +63,24 @@ import Wire
         #expect(participant.relays.count == 0)
     }
 
+    @Test(arguments: [(0, 1), (400, 3)])
+    func `a node whose timers are late probes a silent member three times before it accuses`(
+        lateness: Int,
+        probes: Int
+    ) {
+        var participant = Participant.fixture(.lan, peers: 5)
+        _ = participant.start(at: .origin)
+        var pinged: [MemberName?] = []
+        for _ in 0..<1_000 where participant.count(of: .suspect) == 0 {
+            if let probe = participant.probe, participant.statistics.probes > pinged.count {
+                pinged.append(probe.target.name)
+            }
+            _ = participant.advance(to: participant.nextDeadline! + .milliseconds(lateness))
+        }
+        #expect(participant.count(of: .suspect) == 1)
+        #expect(pinged.count == probes && Set(pinged).count == 1)
+    }
+
     @Test func `being a little late changes nothing`() {
         var participant = Participant.fixture(.still, peers: 9)
         _ = participant.start(at: .origin)
