@@ -86,7 +86,7 @@ package struct InboxMessage: Equatable, Sendable {
     /// The memory that the message needs, roughly.
     var size: Int { storage.size }
 
-    /// Whether the message has one of these topics; true for any message if there are none.
+    /// Whether the message has one of these topics; always true if `topics` is empty.
     package func belongs(to topics: [String]) -> Bool {
         topics.isEmpty || topic.map(topics.contains) == true
     }

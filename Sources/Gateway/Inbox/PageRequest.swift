@@ -101,7 +101,7 @@ struct InboxHistory: Sendable {
 
     let journal: JournalStore
 
-    /// The number of the oldest stored message; of the next message if there is none.
+    /// The number of the oldest stored message; the next number if the inbox is empty.
     var oldest: UInt64 { journal.statistics.messages.first ?? journal.statistics.inboxNext }
 
     /// Returns the same page as `Inbox.page`.

@@ -38,7 +38,7 @@ final class OutboxDelivery: Sendable {
         var callBegun: Instant?
         /// The most messages of the next call.
         var limit: Int = messagesPerCall
-        /// How long to wait after the next offer of which no message fits.
+        /// How long to wait if the recipient's inbox takes no message of the next offer.
         var pause: Duration = offerPauses.lowerBound
     }
 

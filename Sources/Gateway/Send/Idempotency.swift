@@ -59,7 +59,7 @@ final class Idempotency: Sendable {
     /// Carries out a request whose effect is one operation of the journal.
     ///
     /// `work` gets the key if it is new, and must store it in that operation. So a restart leaves
-    /// no request of which it is unknown whether it was carried out.
+    /// no doubt whether a request was carried out.
     func onceInJournal(
         _ request: Request,
         within deadline: Deadline,

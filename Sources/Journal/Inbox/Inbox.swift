@@ -53,7 +53,7 @@ private struct InboxAppender {
     private var streams: StreamCursor = StreamCursor()
     private var segment: NewSegment?
     private var pings: [JournalPage.Entry] = []
-    /// The peers of which a durable message was refused.
+    /// The peers that have sent a durable message which the inbox refused.
     private var refused: Set<String> = []
 
     mutating func append(

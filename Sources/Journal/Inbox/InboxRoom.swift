@@ -52,7 +52,7 @@ package struct InboxRoom: Equatable, Sendable {
         received += UInt64(numbers.count)
     }
 
-    /// Removes messages, of which `last` has the highest number.
+    /// Removes messages; `last` is the number of the newest removed message.
     mutating func remove(_ amount: Amount, through last: UInt64) {
         messages -= amount.messages
         bytes -= amount.bytes

@@ -6,7 +6,7 @@ import Glibc
 ///
 /// `PipeFeeder` uses it. No call waits for the reader longer than it is told to.
 struct OutputPipe {
-    /// The most bytes of a write; a pipe that has room takes so many at once (PIPE_BUF).
+    /// The largest write that a pipe with room takes whole (PIPE_BUF).
     static let pieceBytes: Int = 4_096
     /// How long a wait only yields the CPU; a sleep takes longer than a fast reader needs.
     private static let busyTime: Duration = .microseconds(200)

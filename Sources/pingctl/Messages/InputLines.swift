@@ -14,7 +14,7 @@ final class InputLines {
     }
 
     private static let pieceBytes: Int = 256 << 10
-    /// An input with a CR and without an LF in so many bytes has lines that end with CR alone.
+    /// If this many bytes of the input have a CR and no LF, its lines end with CR alone.
     private static let sampleBytes: Int = 1 << 20
 
     /// The name of the input, for messages.
