@@ -1838,6 +1838,7 @@ paths:
         '200':
           description: >-
             The reply, at most 1 MiB. If the path has `*`, the header `Pingd-Member` names the member.
+            `Pingd-Detour` names the third member if the reply has come through one.
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -2336,6 +2337,7 @@ paths:
         in both directions, and may have any size. `path` may have any number of segments, and is
         passed on unchanged.
 
+        - A response that has come through a third member names it in `Pingd-Detour`.
         - Headers of a single connection are removed. `Via`, `Forwarded` and `X-Forwarded-…` are
           added; those of a client at a public address are removed first.
         - Redirects and cookies in the response lead back through the proxy.
@@ -4302,6 +4304,9 @@ components:
           description: >-
             `lane`: the persistent connection between two pingd nodes. `local`: the message is for
             this node. `outbox`: a durable message that waits in the outbox, or has expired there.
+        detour:
+          type: string
+          description: The third member through which the copy was delivered, if the direct link fails.
         confirmable:
           type: boolean
           description: Whether the recipient can report `delivered`.
@@ -4378,6 +4383,16 @@ components:
             The failed and pending copies, in the order of their lines. Empty for a durable batch
             without `wait`, which is as far as asked when it is stored.
           items: { $ref: '#/components/schemas/RecipientResult' }
+        detours:
+          type: array
+          description: The recipients that got copies through a third member, if there are any.
+          items: { $ref: '#/components/schemas/Detour' }
+    Detour:
+      type: object
+      required: [to, detour]
+      properties:
+        to: { type: string, description: The recipient's name. }
+        detour: { type: string, description: The third member's name. }
     Call:
       type: object
       required: [id, method, from, deadline, attempt, leaseUntil, bytes, base64]
@@ -4594,6 +4609,7 @@ components:
         text: { type: string, description: 'The answer, when it is UTF-8.' }
         base64: { type: string, contentEncoding: base64, description: The answer. }
         error: { type: string, description: 'Why there is no answer, for people.' }
+        detour: { type: string, description: 'The third member, if the answer has come through one.' }
     QueryEnd:
       type: object
       description: The last line of a stream of answers.

@@ -72,6 +72,8 @@ package struct QueryAnswerBody: APIBody {
     package var base64: String?
     /// Why the member's program has failed, a sentence.
     package var error: String?
+    /// The third member through which the answer has come.
+    package var detour: String?
 
     package init(from: String, ms: Double, error: String? = nil) {
         self.from = from

@@ -58,6 +58,8 @@ package struct BatchResultBody: APIBody {
     package var pending: Int = 0
     /// The copies that have not come as far as the request asked, in the order of their lines.
     package var results: [RecipientResultBody] = []
+    /// The recipients that got copies through a third member; `nil` if all were reached directly.
+    package var detours: [DetourBody]?
 
     package init(id: String? = nil, messages: Int) {
         self.id = id
@@ -74,8 +76,17 @@ package struct BatchResultBody: APIBody {
         json.member("failed", failed)
         json.member("pending", pending)
         json.member("results", results)
+        if let detours { json.member("detours", detours) }
         json.closeObject()
     }
+}
+
+/// A recipient, and the third member through which it was reached.
+package struct DetourBody: APIBody {
+    package var to: String
+    package var detour: String
+
+    package init(to: String, detour: String) { (self.to, self.detour) = (to, detour) }
 }
 
 /// The status of one recipient's copy of a message.
@@ -93,6 +104,8 @@ package struct RecipientResultBody: APIBody {
     /// `stream`, `lane`, `packet`, `local` for the node itself, or `outbox` for a copy that waits
     /// there.
     package var via: String
+    /// The third member through which the copy was delivered.
+    package var detour: String?
     /// Whether the recipient confirms that it holds the message; `nil` while that is not known.
     package var confirmable: Bool?
     /// Size of the payload.
@@ -110,6 +123,7 @@ package struct RecipientResultBody: APIBody {
         to: String,
         status: String,
         via: String,
+        detour: String? = nil,
         confirmable: Bool? = nil,
         bytes: Int,
         ms: Double,
@@ -119,6 +133,7 @@ package struct RecipientResultBody: APIBody {
         self.to = to
         self.status = status
         self.via = via
+        self.detour = detour
         self.confirmable = confirmable
         self.bytes = bytes
         self.ms = ms
@@ -133,6 +148,7 @@ package struct RecipientResultBody: APIBody {
         json.member("to", to)
         json.member("status", status)
         json.member("via", via)
+        json.member("detour", detour)
         json.member("confirmable", confirmable)
         json.member("bytes", bytes)
         json.member("ms", ms)

@@ -56,6 +56,7 @@ struct LaneDriver: ~Copyable {
     static func answer(to content: [UInt8]) -> Bool {
         guard let epoch, case .hello(let hello)? = try? LaneHandshake(content) else { return false }
         var lane = Lane(from: hello.peer, to: hello.name, epoch: epoch, seed: 1, at: .origin)
+        lane.dialer.allowsDetours = true
         guard
             var connection = try? LaneConnection(
                 answering: content,
@@ -98,6 +99,8 @@ struct LaneDriver: ~Copyable {
         try driver.receive(record([1, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0]))
         driver.take()
         if let call { try? driver.lane.write([2], to: call, isLast: false) }
+        // Lets the windows of bodies grow.
+        (driver.lane.roundTrip, driver.lane.borrowLimit) = (.milliseconds(80), 1 << 20)
         driver.record = Record()
         // Answers go out when all has come, so that pieces change nothing.
         for piece in pieces { try driver.receive(piece) }
@@ -124,7 +127,7 @@ struct LaneDriver: ~Copyable {
                 try? lane.reply(to: call.number, body: call.body, isStreamed: isStreamed)
                 if isStreamed { try? lane.write(call.body, to: .theirs(call.number), isLast: true) }
             case .body(let exchange, let bytes, _):
-                lane.consume(bytes.count, of: exchange)
+                lane.consume(bytes.count, of: exchange, at: .origin)
                 if bytes.count % 3 == 2 { lane.stop(exchange, .tooLarge) }
             case .writable(let exchange): try? lane.write([9], to: exchange, isLast: true)
             default: break

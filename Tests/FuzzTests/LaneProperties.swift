@@ -40,6 +40,10 @@ enum LaneProperties {
         switch (greeting, try? LaneHandshake(encoded)) {
         case (.hello(let hello), .hello(let again)?):
             try hold(again == hello, "a hello is read back as another")
+            let passOn = [hello.name, hello.peer].filter {
+                (try? hello.asksToRelay(at: $0)) == true
+            }
+            try hold(passOn.isEmpty, "an end of a lane passes its hello on")
         case (.refusal(let refusal), .refusal(let again)?):
             // The words may be no text, or cut within a character.
             try hold(

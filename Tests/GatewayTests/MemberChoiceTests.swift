@@ -54,6 +54,22 @@ import Testing
         }
     }
 
+    @Test func `a call prefers a member that is reached directly, but an owner stays`() async throws
+    {
+        try await served { served in
+            func call(_ query: String) throws -> [String?] {
+                let response = try served.ask("POST /rpc/*/who?meta.zone=b\(query)", body: [])
+                return [response.body, response.fields["pingd-detour"]]
+            }
+            served.node.routes.set(.unreachable, for: "node3")
+            served.node.routes.set(.detour("node 5"), for: "node2")
+            #expect(try call("") == ["node4", nil])
+            served.node.routes.set(.unreachable, for: "node4")
+            #expect(try call("") == ["node2", "node%205"])
+            #expect(try call("&owner=user-42") == ["node3", nil])
+        }
+    }
+
     @Test func `replicas are the owner and those that would follow it`() async throws {
         try await served { served in
             func owners(_ query: String) throws -> [String]? {

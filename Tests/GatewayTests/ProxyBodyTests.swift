@@ -343,7 +343,8 @@ import Testing
                 at: ApplicationTarget(PublicAddress(prefix: "/proxy/node2"), path: "/"),
                 heads: ProxyHead(name: "node1"),
                 client: StreamedExchange { _ in },
-                counts: ProxyCounts()
+                counts: ProxyCounts(),
+                routes: LaneRoutes()
             )
             ingress.start(try #require(RelayWriter.request(head))) { order, _ in
                 written.bytes.withLock { $0 += order.body }

@@ -67,6 +67,7 @@ final class ScriptedNode: ClusterNode {
 
     let (hasLanes, speaksSerf) = (true, false)
     let latestProbes = LatestProbes(last: 6)
+    let routes = LaneRoutes()
 
     var snapshot: MemberSnapshot { script.withLock { $0.snapshot } }
     var snapshotVersion: UInt64 { snapshot.version }

@@ -29,12 +29,18 @@ final class Endpoint {
     private(set) var isGone = false
 
     /// The end of the node that dials.
-    init(dialling node: LaneNode, framing: LaneFraming, at now: Instant) {
+    init(
+        dialling node: LaneNode,
+        through relay: MemberName? = nil,
+        framing: LaneFraming,
+        at now: Instant
+    ) {
         self.node = node
         self.framing = framing
         let id = node.nextID()
         let connection = LaneConnection(
             dialling: &node.lane,
+            through: relay,
             as: id,
             random: node.nextRandom(),
             framing: framing,
@@ -80,7 +86,7 @@ final class Endpoint {
             )
             driven = Driven(connection)
         } catch {
-            refusal = LaneConnection.refusal(of: content, error, "no", framing: framing)
+            refusal = framing.refusal(of: content, error, "no")
         }
     }
 
@@ -104,7 +110,10 @@ final class Endpoint {
         driven.connection.fill(from: &node.lane, at: now)
         let bytes = driven.connection.withUnsent { [UInt8]($0.prefix(most)) }
         put(bytes)
-        driven.connection.sent(bytes.count, at: now)
+        if !bytes.isEmpty {
+            driven.connection.sent(bytes.count, at: now)
+            node.lane.dialer.connected(driven.connection.id)
+        }
         let isThrough = driven.connection.isClosing && driven.connection.unsentCount == 0
         if isThrough || driven.connection.isOver { isGone = true }
     }
@@ -114,9 +123,9 @@ final class Endpoint {
         written += bytes
     }
 
-    func advance(to now: Instant) -> [LaneEvent] {
+    func advance(to now: Instant, unconfirmed: Int? = nil) -> [LaneEvent] {
         guard !isGone, let driven else { return [] }
-        return driven.connection.advance(to: now, for: &node.lane)
+        return driven.connection.advance(to: now, for: &node.lane, unconfirmed: unconfirmed)
     }
 
     /// The process behind it has ended.

@@ -122,7 +122,7 @@ import Testing
         #expect(throws: LaneSendError.full) { try pair.a.lane.write([1], to: made, isLast: false) }
         pair.settle()
         #expect(!pair.takeEvents().a.contains(.writable(made)))
-        pair.b.lane.consume(64 << 10, of: .theirs(1))
+        pair.b.lane.consume(64 << 10, of: .theirs(1), at: pair.now)
         pair.settle()
         pair.advance(by: .milliseconds(25))
         pair.settle()

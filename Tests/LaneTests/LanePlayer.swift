@@ -173,7 +173,7 @@ final class LanePlayer {
         case .writable(let exchange): writeMore(of: exchange)
         case .ended(_, .fault(let fault)): fail("the peer is said to break a rule: \(fault)")
         case .ended(_, .notUnderstood): break
-        case .dial, .opened, .ended: break
+        case .dial, .askToDial, .dialRelays, .opened, .ended: break
         }
     }
 
@@ -233,7 +233,7 @@ final class LanePlayer {
     }
 
     private func hear(_ bytes: [UInt8], of exchange: LaneCallID, _ isLast: Bool) {
-        node.lane.consume(bytes.count, of: exchange)
+        node.lane.consume(bytes.count, of: exchange, at: .origin)
         switch exchange {
         case .theirs(let number):
             guard let body = asking[number] else { return fail("a body of no call") }

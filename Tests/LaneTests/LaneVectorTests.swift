@@ -156,12 +156,7 @@ import Testing
         let events = feed(vector.refusalStreamHex.bytes, to: &connection, &lane, by: 5)
         #expect(events == [.ended(id, .refused(.busy))])
         guard !vector.sealed else { return }
-        let refusal = LaneConnection.refusal(
-            of: vector.dialerHelloHex.bytes,
-            .busy,
-            "full",
-            framing: framing
-        )
+        let refusal = framing.refusal(of: vector.dialerHelloHex.bytes, .busy, "full")
         #expect(refusal == vector.refusalStreamHex.bytes)
     }
 

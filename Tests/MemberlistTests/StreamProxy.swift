@@ -16,7 +16,7 @@ final class StreamProxy: Sendable {
     }
 
     /// Connections that get an orderly end for their first bytes, as from a forwarder.
-    enum HangUp: Sendable { case everything, lanes }
+    enum HangUp: Sendable { case everything, lanes, directLanes }
 
     private struct State {
         var hangUp: HangUp?
@@ -74,6 +74,7 @@ final class StreamProxy: Sendable {
                 note(bytes[...], side, index)
                 let kind: HangUp? = state.withLock { $0.hangUp }
                 if kind == .everything || kind == .lanes && isLane(index) { return }
+                if kind == .directLanes, isLane(index), !isDetour(index) { return }
                 // Only those that carry a lane are cut: what one is tells its first byte.
                 if limit == nil, isLane(index) { limit = takeCut() ?? .max }
                 let rest = Array(bytes.prefix((limit ?? .max) - carried))
@@ -94,6 +95,11 @@ final class StreamProxy: Sendable {
 
     private func isLane(_ index: Int) -> Bool {
         state.withLock { $0.records[index].fromDialler.first == 0x70 }
+    }
+
+    /// Whether the hello has the capability bit of a relay.
+    private func isDetour(_ index: Int) -> Bool {
+        state.withLock { $0.records[index].fromDialler.dropFirst(10).first == 1 }
     }
 
     private func note(_ bytes: ArraySlice<UInt8>, _ side: Int, _ index: Int) {

@@ -211,7 +211,9 @@ def lane():
         yield b"\x77\x01" + len(frames).to_bytes(4, "big") + frames
     for case in vectors["conversations"]:
         for key in ("dialer_hello_hex", "acceptor_hello_hex"):
-            yield b"\x00\x00" + bytes.fromhex(case[key])
+            hello = bytes.fromhex(case[key])
+            yield b"\x00\x00" + hello
+            yield b"\x00\x00" + hello[:7] + b"\x01" + hello[8:] + b"\x05relay"
         for records in (case["dialer_records_hex"], case["acceptor_records_hex"]):
             yield b"\x21\x01" + b"".join(bytes.fromhex(record) for record in records)
 

@@ -59,7 +59,8 @@ struct AllowedOrigins: Sendable {
     }
 
     private static let exposed =
-        "Allow, ETag, Idempotency-Replayed, Retry-After, Via, WWW-Authenticate, X-Request-Id"
+        "Allow, ETag, Idempotency-Replayed, Pingd-Detour, Retry-After, Via, "
+        + "WWW-Authenticate, X-Request-Id"
 }
 
 /// The origin of a web page, as browsers write it in `Origin`: `https://console.example.com`

@@ -48,10 +48,9 @@ struct CallRoute: Sendable {
         }
         return .task(.node(after: timeout, cancelsWork: true)) {
             [fields] () async throws(Problem) in
-            Response(
-                fields: fields,
-                body: try await reply(to: order)
-            )
+            var response: Response = Response(fields: fields, body: try await reply(to: order))
+            response.fields.nameDetour(through: access.node.routes.relay(to: member))
+            return response
         }
     }
 

@@ -104,8 +104,10 @@ struct DoctorReport: Sendable {
             trials: conclusion.trials,
             probeTimeout: own.report.probeTimeout
         )
+        let links: [FindingBody] = words.findings(of: conclusion.faults)
         let findings =
-            words.findings(of: conclusion.faults) + comparison.findings(conclusion) + own.services
+            links + own.routeFindings(beside: links) + comparison.findings(conclusion)
+            + own.services
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(
             at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),

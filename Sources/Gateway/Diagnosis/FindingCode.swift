@@ -13,6 +13,10 @@ enum FindingCode: String, CaseIterable, Sendable {
     case isolated
     /// Members speak versions of the gossip protocol that others do not understand.
     case incompatibleVersions = "incompatible-versions"
+    /// Lanes of this node lead through a third member.
+    case detour
+    /// Lanes of this node find no route to members that are alive.
+    case noRoute = "no-route"
 
     // MARK: Services
 

@@ -24,6 +24,8 @@ struct SelfExamination: Sendable {
         var unchecked: [String]
         /// Findings about the services of the cluster.
         var services: [FindingBody] = []
+        /// The members that this node does not reach directly.
+        var routes: [String: LaneRoute] = [:]
     }
 
     /// Members that have fallen silent within this time may explain a poor health score.
@@ -76,7 +78,8 @@ struct SelfExamination: Sendable {
             unchecked: Self.unchecked(report.name, readiness)
                 + (figures.stored?.isComplete == false
                     ? ["The journal of \(report.name) has not told what waits in it."] : []),
-            services: access.roster.servicesSoFar.findings
+            services: access.roster.servicesSoFar.findings,
+            routes: access.node.routes.all
         )
     }
 

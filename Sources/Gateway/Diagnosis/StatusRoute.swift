@@ -33,7 +33,9 @@ extension StatusBody {
     /// Sums up what a node has found, with the most severe findings first.
     init(_ found: SelfExamination.Result, version: String, at now: Int64) {
         let report = found.report
-        let findings = (found.members + found.services + found.own).withoutEffects.bySeverity
+        let links: [FindingBody] = found.members
+        let findings = (links + found.routeFindings(beside: links) + found.services + found.own)
+            .withoutEffects.bySeverity
         self.init(
             at: Timestamp.rfc3339(unixMilliseconds: now),
             node: Node(

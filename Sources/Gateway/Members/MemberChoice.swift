@@ -137,10 +137,11 @@ struct MemberChoice: Equatable, Sendable {
         if let key { return Ownership(of: key).owners(1, among: candidates).map(\.name) }
         guard let nearest else { return candidates.map(\.name) }
         let probes = access.node.latestProbes
+        let routes: [String: LaneRoute] = access.node.routes.all
         let measured = candidates.map { member in
             Measured(
                 name: member.name,
-                isSuspect: member.state == .suspect,
+                reach: Reach(member, routes[member.name]),
                 time: snapshot.isLocal(member)
                     ? .zero : probes.roundTrip(to: member.name) ?? .seconds(86_400)
             )
@@ -148,14 +149,28 @@ struct MemberChoice: Equatable, Sendable {
         return measured.sorted(by: <).prefix(nearest).map(\.name)
     }
 
-    /// Sorts suspect members after those that are alive, and then by their round trips.
+    /// How well this node reaches a member, the best first.
+    private enum Reach: Comparable {
+        case direct, detour, suspect, unreachable
+
+        init(_ member: Member, _ route: LaneRoute?) {
+            self =
+                switch route {
+                case .unreachable: .unreachable
+                case _ where member.state == .suspect: .suspect
+                case .detour: .detour
+                case nil: .direct
+                }
+        }
+    }
+
     private struct Measured {
         let name: String
-        let isSuspect: Bool
+        let reach: Reach
         let time: Duration
 
         static func < (one: Measured, other: Measured) -> Bool {
-            one.isSuspect == other.isSuspect ? one.time < other.time : other.isSuspect
+            (one.reach, one.time) < (other.reach, other.time)
         }
     }
 }

@@ -29,6 +29,7 @@ protocol ClusterNode: MemberSource {
     var hasLanes: Bool { get }
     var speaksSerf: Bool { get }
     var latestProbes: LatestProbes { get }
+    var routes: LaneRoutes { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
     func finishCalls(within limit: Duration) async

@@ -44,7 +44,7 @@ final class Outbox: Sendable {
         _ logger: Logger
     ) {
         (self.journal, roster, self.logger) = (journal, access.roster, logger)
-        results = OutboxResults(receipts)
+        results = OutboxResults(receipts, routes: access.node.routes)
         delivery = OutboxDelivery(journal, access, results, logger)
         follower = KeyFollower(journal, access.roster, receipts, results.waits)
     }

@@ -2,6 +2,7 @@
 
 import Counting
 import Journal
+import Memberlist
 import Synchronization
 
 /// Reports what has become of durable messages: to waiting batches, as receipts, and as metrics.
@@ -10,9 +11,12 @@ final class OutboxResults: Sendable {
 
     let waits: OutboxWaits = OutboxWaits()
     private let receipts: DeliveryTracker
+    private let routes: LaneRoutes
     private let counts: Mutex<Counts> = Mutex([:])
 
-    init(_ receipts: DeliveryTracker) { self.receipts = receipts }
+    init(_ receipts: DeliveryTracker, routes: LaneRoutes) {
+        (self.receipts, self.routes) = (receipts, routes)
+    }
 
     private static let metrics: [Metric<Counts>] = [
         .counter(
@@ -52,7 +56,8 @@ final class OutboxResults: Sendable {
                 status,
                 recipient: message.recipient,
                 bytes: message.payload.count,
-                milliseconds: age
+                milliseconds: age,
+                detour: routes.relay(to: message.recipient)
             )
             receipts.update(message.message, copy)
         }

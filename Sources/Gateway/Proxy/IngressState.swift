@@ -22,6 +22,7 @@ struct IngressState {
     let target: ApplicationTarget
     let heads: ProxyHead
     let counts: ProxyCounts
+    let routes: LaneRoutes
     /// Held until the connection ends, if it is to go over to another protocol.
     var upgrade: UpgradePlace?
 
@@ -172,6 +173,7 @@ struct IngressState {
     private mutating func begin(_ head: RelayedResponse) {
         var (response, length) = heads.response(head, to: target)
         if failover != nil { response.fields.set(Failover.memberField, ViaName.token(of: member)) }
+        response.fields.nameDetour(through: routes.relay(to: member))
         failover?.responded(head.status)
         hasResponseBegun = true
         waitsForUpgrade = false

@@ -30,6 +30,7 @@ final class ProxyIngress: Sendable {
     ///   - heads: rewrites the head of the response.
     ///   - client: the client's end.
     ///   - counts: counts failures.
+    ///   - routes: tells whether the response has taken a detour.
     ///   - upgrade: the place of the connection if it is to go over to another protocol.
     ///   - failover: for a request to a service, which may go on to other members.
     init(
@@ -39,6 +40,7 @@ final class ProxyIngress: Sendable {
         heads: ProxyHead,
         client: StreamedExchange,
         counts: ProxyCounts,
+        routes: LaneRoutes,
         upgrade: UpgradePlace? = nil,
         failover: Failover? = nil
     ) {
@@ -52,6 +54,7 @@ final class ProxyIngress: Sendable {
                 target: target,
                 heads: heads,
                 counts: counts,
+                routes: routes,
                 upgrade: upgrade,
                 failover: failover,
                 isIdempotent: request.method.isIdempotent,
@@ -83,7 +86,7 @@ final class ProxyIngress: Sendable {
             isStreamed: isStreamed || !isWhole,
             timeout: nil
         )
-        order.failsFast = service != nil
+        (order.failsFast, order.needsRoute) = (service != nil, true)
         let exchange = call(order) { self.receive($0, inRound: round) }
         if !isWhole {
             exchange.perform(.write(Array(body[Self.callBytes...]), isLast: !isStreamed))

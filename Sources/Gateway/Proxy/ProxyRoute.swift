@@ -161,6 +161,7 @@ struct ProxyRoute: Sendable {
             heads: heads,
             client: client,
             counts: counts,
+            routes: access.node.routes,
             upgrade: place,
             failover: failover
         )

@@ -94,13 +94,17 @@ final class QueryAsker: Sendable {
             }
             var silent: [String] = []
             for await (member, result) in group {
+                var answer: QueryAnswerBody
                 if case .success(let payload) = result {
-                    answers.add(QueryAnswerBody(payload, from: member, since: start))
+                    answer = QueryAnswerBody(payload, from: member, since: start)
                 } else if case .failure(let error) = result, let reason = Self.reason(of: error) {
-                    answers.add(QueryAnswerBody(from: member, ms: start.age, error: reason))
+                    answer = QueryAnswerBody(from: member, ms: start.age, error: reason)
                 } else {
                     silent.append(member)
+                    continue
                 }
+                answer.detour = access.node.routes.relay(to: member)
+                answers.add(answer)
             }
             return silent
         }

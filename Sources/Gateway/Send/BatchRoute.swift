@@ -58,6 +58,7 @@ struct BatchRoute: Sendable {
             var body = BatchResultBody(messages: batch.lines.count)
             (body.sent, body.delivered) = (result.sent, result.delivered)
             (body.failed, body.pending) = (result.failed, result.pending)
+            body.name(detours: result.detours)
             body.results = result.incomplete.map {
                 SentCopy.direct($0.delivery).body.inLine(batch.lines[$0.index].number)
             }
@@ -72,6 +73,12 @@ struct BatchRoute: Sendable {
 }
 
 extension BatchResultBody {
+    /// Adds the third members, given by the recipients that were reached through them.
+    mutating func name(detours relays: [String: String]) {
+        guard !relays.isEmpty else { return }
+        detours = relays.sorted { $0.key < $1.key }.map { DetourBody(to: $0.key, detour: $0.value) }
+    }
+
     /// 202 while a copy is pending, otherwise 200.
     var response: Response {
         Response(pending == 0 ? .ok : .accepted, json: self, capacity: 160 + 192 * results.count)

@@ -139,7 +139,8 @@ struct SentMessageCache: Sendable {
     mutating func remove(_ id: String) { messages[id] = nil }
 
     mutating func readdress(_ id: String, to recipient: String) {
-        guard case .durable(.waiting, _, let bytes, let time)? = messages[id]?.copies.first else {
+        guard case .durable(.waiting, _, let bytes, let time, _)? = messages[id]?.copies.first
+        else {
             return
         }
         messages[id]?.copies = [

@@ -13,6 +13,7 @@ struct DurableBatch: Sendable {
     private let begun: Instant = MonotonicClock.now
     private let request: BatchRequest
     private let roster: Roster
+    private let routes: LaneRoutes
     /// One for each line.
     private var posts: [OutboxPost] = []
     /// The recipients that only lines without `to` have.
@@ -20,7 +21,7 @@ struct DurableBatch: Sendable {
 
     /// Looks up the recipients of each line.
     init(_ request: BatchRequest, by access: NodeAccess) throws(Problem) {
-        (self.request, roster) = (request, access.roster)
+        (self.request, roster, routes) = (request, access.roster, access.node.routes)
         let snapshot = roster.soFar.snapshot
         var (others, named): ([String]?, Set<String>) = (nil, [])
         var copies = 0
@@ -77,12 +78,16 @@ struct DurableBatch: Sendable {
         var body = BatchResultBody(id: id, messages: posts.count)
         let milliseconds = (MonotonicClock.now - begun) / .milliseconds(1)
         var position = 0
+        let relays: [String: String] = routes.relays
+        var detours: [String: String] = [:]
         for (line, post) in zip(request.lines, posts) {
             for name in post.recipients {
                 let status = status(position, name)
                 position += 1
                 switch status {
-                case .delivered: (body.sent, body.delivered) = (body.sent + 1, body.delivered + 1)
+                case .delivered:
+                    (body.sent, body.delivered) = (body.sent + 1, body.delivered + 1)
+                    if let relay = relays[name] { detours[name] = relay }
                 case .sent: body.sent += 1
                 case .waiting where !listsPending: body.pending += 1
                 case .waiting, .expired, .failed, .cancelled, .refused:
@@ -97,6 +102,7 @@ struct DurableBatch: Sendable {
                 }
             }
         }
+        body.name(detours: detours)
         guard body.failed == 0 || body.failed < position else {
             return Problem.batchFailed(body, hasArrivedNowhere: false).response
         }

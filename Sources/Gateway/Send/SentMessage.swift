@@ -68,7 +68,13 @@ enum SentCopy: Equatable, Sendable {
     /// A copy that the node sends at once.
     case direct(Delivery)
     /// A copy in the outbox; `milliseconds` is the time from the request to this status.
-    case durable(OutboxStatus, recipient: String, bytes: Int, milliseconds: Double)
+    case durable(
+        OutboxStatus,
+        recipient: String,
+        bytes: Int,
+        milliseconds: Double,
+        detour: String? = nil
+    )
 
     /// A copy that the journal has stored; when its status changed is unknown, so the time is 0.
     init(_ copy: OutboxCopy) {
@@ -78,16 +84,16 @@ enum SentCopy: Equatable, Sendable {
     var recipient: String {
         switch self {
         case .direct(let delivery): delivery.recipient
-        case .durable(_, let recipient, _, _): recipient
+        case .durable(_, let recipient, _, _, _): recipient
         }
     }
 
     var status: DeliveryStatus {
         switch self {
         case .direct(let delivery): delivery.status
-        case .durable(.waiting, _, _, _): .queued
-        case .durable(.sent, _, _, _): .sent
-        case .durable(.delivered, _, _, _): .delivered
+        case .durable(.waiting, _, _, _, _): .queued
+        case .durable(.sent, _, _, _, _): .sent
+        case .durable(.delivered, _, _, _, _): .delivered
         case .durable: .failed
         }
     }
@@ -105,8 +111,8 @@ enum SentCopy: Equatable, Sendable {
     private var path: MessagePath? {
         switch self {
         case .direct(let delivery): delivery.path
-        case .durable(.delivered, _, _, _): .lane
-        case .durable(.sent, _, _, _): .stream
+        case .durable(.delivered, _, _, _, _): .lane
+        case .durable(.sent, _, _, _, _): .stream
         case .durable: nil
         }
     }
@@ -117,12 +123,12 @@ enum SentCopy: Equatable, Sendable {
         case .direct(let delivery) where delivery.lacksLane:
             ("no-lane", "a topic needs a lane, and this node has none to the member at the moment")
         case .direct(let delivery): delivery.failure.map { ($0.code, $0.sentence) }
-        case .durable(.expired, _, _, _):
+        case .durable(.expired, _, _, _, _):
             ("expired", "the time for this message ended before the member received it")
-        case .durable(.failed, _, _, _): ("given-up", "the message was abandoned")
-        case .durable(.cancelled, _, _, _):
+        case .durable(.failed, _, _, _, _): ("given-up", "the message was abandoned")
+        case .durable(.cancelled, _, _, _, _):
             ("given-up", "the message was cancelled before the member had confirmed it")
-        case .durable(.refused, _, _, _):
+        case .durable(.refused, _, _, _, _):
             (
                 "overloaded",
                 "the member is away, and the outbox has no room for more of its messages"
@@ -140,26 +146,28 @@ enum SentCopy: Equatable, Sendable {
     /// The body, with the reason if the copy waits in the outbox.
     func body(in outbox: Outbox?) -> RecipientResultBody {
         var body = body
-        if case .durable(.waiting, let recipient, _, _) = self {
+        if case .durable(.waiting, let recipient, _, _, _) = self {
             body.reason = outbox?.reason(for: recipient).rawValue
         }
         return body
     }
 
     var body: RecipientResultBody {
-        let (bytes, milliseconds): (Int, Double)
+        let (bytes, milliseconds, detour): (Int, Double, String?)
         switch self {
         case .direct(let delivery):
             let (seconds, attoseconds) = delivery.elapsed.components
-            bytes = delivery.bytes
+            (bytes, detour) = (delivery.bytes, delivery.detour)
             milliseconds = Double(seconds) * 1_000 + Double(attoseconds) / 1e15
-        case .durable(_, _, let size, let time): (bytes, milliseconds) = (size, time)
+        case .durable(_, _, let size, let time, let relay):
+            (bytes, milliseconds, detour) = (size, time, relay)
         }
         let failure = failure
         return RecipientResultBody(
             to: recipient,
             status: status.rawValue,
             via: path?.rawValue ?? "outbox",
+            detour: detour,
             confirmable: isConfirmable,
             bytes: bytes,
             ms: milliseconds,

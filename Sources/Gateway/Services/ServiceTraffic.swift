@@ -58,7 +58,7 @@ final class ServiceTraffic: Sendable {
         let now = MonotonicClock.now
         return state.withLock { state in
             state.loads[service.name, default: Self.newLoad(at: now)].budget.earn()
-            return Self.choose(service, key, except: [], &state, at: now)
+            return choose(service, key, except: [], &state, at: now)
         }
     }
 
@@ -80,7 +80,7 @@ final class ServiceTraffic: Sendable {
             if refusal == .exhausted { counts.retriesDenied.increment() }
             guard refusal == nil else { return nil }
             counts.retries.increment()
-            return Self.choose(service, key, except: tried, &state, at: now)
+            return choose(service, key, except: tried, &state, at: now)
         }
     }
 
@@ -88,18 +88,29 @@ final class ServiceTraffic: Sendable {
         Load(balancer: Balancer(seed: .random(in: 0 ... .max)), budget: RetryBudget(at: now))
     }
 
-    private static func choose(
+    private func choose(
         _ service: Service,
         _ key: Ownership?,
         except tried: [String],
         _ state: inout State,
         at now: Instant
     ) -> Attempt? {
+        let candidates: [Balancer.Candidate] = reachable(service.candidates, except: tried)
         let member = state.loads[service.name]?.balancer
-            .begin(among: service.candidates, except: tried, score: key?.score, at: now)
+            .begin(among: candidates, except: tried, score: key?.score, at: now)
         guard let member else { return nil }
         state.lastAttempt += 1
         return Attempt(number: state.lastAttempt, service: service.name, member: member, start: now)
+    }
+
+    /// Leaves out the members that this node cannot reach, unless no other is left to try.
+    private func reachable(_ all: [Balancer.Candidate], except tried: [String]) -> [Balancer
+        .Candidate]
+    {
+        let routes: [String: LaneRoute] = access.node.routes.all
+        guard routes.values.contains(.unreachable) else { return all }
+        let reachable: [Balancer.Candidate] = all.filter { routes[$0.member] != .unreachable }
+        return reachable.allSatisfy { tried.contains($0.member) } ? all : reachable
     }
 
     /// Watches the member until the attempt has a response or has ended.

@@ -2,8 +2,8 @@
 
 /// The body of a call or a reply, read piece by piece while it arrives.
 ///
-/// A body has one reader. The sender waits when 512 KiB are unread. The pieces are not those that
-/// the sender has written.
+/// A body has one reader. The sender waits when 512 KiB are unread, or up to 6 MiB on a link with a
+/// long round trip. The pieces are not those that the sender has written.
 public struct CallBody: AsyncSequence, Sendable {
     /// The error that replaces the end of an incomplete body.
     public typealias Failure = CallError

@@ -13,8 +13,10 @@ final class CallEndpoint: DeadlineHandler {
     private enum Route {
         /// The lane has no room for the call. Can go to lane, ended.
         case waiting(CallOrder)
-        /// Can go to ended.
+        /// Can go to draining, ended.
         case lane(LaneCallID)
+        /// The lane is done with the call; a part of the reply waits in `unread`. Can go to ended.
+        case draining
         /// The other end is at this node. Can go to ended.
         case local(CallEndpoint)
         case ended
@@ -41,9 +43,16 @@ final class CallEndpoint: DeadlineHandler {
     private let isForDead: Bool
     /// See `CallOrder.failsFast`.
     private(set) var failsFast: Bool = false
+    /// See `CallOrder.needsRoute`.
+    private(set) var needsRoute: Bool = false
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
+    private var unread: ReceiveBuffer = ReceiveBuffer()
+    /// This call's part of `PeerLane.bufferedBytes`.
+    private var bufferedBytes: Int = 0 {
+        didSet { if bufferedBytes != oldValue { peer?.bufferedBytes += bufferedBytes - oldValue } }
+    }
     /// The reply, while the lane has no room for it.
     private var delayedReply: OutgoingReply?
     /// The pieces of the body that the lane has not taken.
@@ -75,8 +84,8 @@ final class CallEndpoint: DeadlineHandler {
         keepExcess(of: &order.body, isStreamed: &order.isStreamed)
         isSending = order.isStreamed
         deadline = order.timeout.map { now + $0 }
-        failsFast = order.failsFast
-        if failsFast { peer?.lane.endDialPause(at: now) }
+        (failsFast, needsRoute) = (order.failsFast, order.needsRoute)
+        if failsFast { peer?.lane.dialer.endPause(at: now) }
         route = .waiting(order)
         guard !retry(at: now) else { return }
         guard peer?.wait(self) == true else { return end(.overloaded) }
@@ -160,16 +169,24 @@ final class CallEndpoint: DeadlineHandler {
         case .reply(let status, let body, let isStreamed):
             reply(OutgoingReply(status: status, body: body, isStreamed: isStreamed))
         case .write(let bytes, let isLast): write(bytes, isLast: isLast)
-        case .consume(let bytes):
-            if let other { other.taken(bytes) } else { onLane { $0.consume(bytes, of: $1) } }
+        case .consume(let bytes): if let other { other.taken(bytes) } else { consume(bytes) }
         case .stop(let status):
-            guard isReceiving else { return }
+            (unread, bufferedBytes) = (ReceiveBuffer(), 0)
+            guard isReceiving else { return closeIfComplete() }
             isReceiving = false
             if let other { other.stopped(status) } else { onLane { $0.stop($1, status) } }
             closeIfComplete()
         case .cancel(let status): cancel(status)
         case .withdraw(let evenIfSent): if peer != nil, evenIfSent || !wasSent { lost() }
         }
+    }
+
+    private func consume(_ bytes: Int) {
+        peer?.updateLoan()
+        onLane { $0.consume(bytes, of: $1, at: calls.loop.now) }
+        peer?.updateLoan()
+        unread.consume(bytes)
+        if !unread.isEmpty { passOnUnread() }
     }
 
     private func onLane(_ body: (inout Lane, LaneCallID) -> Void) {
@@ -241,6 +258,8 @@ final class CallEndpoint: DeadlineHandler {
         guard case .lane(let call) = route, delayedReply == nil, let peer else { return }
         defer { peer.touch() }
         guard isSending else { return closeIfComplete() }
+        peer.updateLoan()
+        defer { peer.updateLoan() }
         var count = 0
         while let piece = pending.first {
             let room = peer.lane.room(for: call)
@@ -274,7 +293,19 @@ final class CallEndpoint: DeadlineHandler {
     func received(_ bytes: [UInt8], isLast: Bool) {
         guard !isEnded, isReceiving else { return }
         if isLast { isReceiving = false }
-        observer.receive(.body(bytes, isLast: isLast))
+        guard peer != nil else {
+            observer.receive(.body(bytes, isLast: isLast))
+            return closeIfComplete()
+        }
+        unread.append(bytes, isLast: isLast)
+        passOnUnread()
+    }
+
+    private func passOnUnread() {
+        while let piece = unread.next() {
+            observer.receive(.body(piece.bytes, isLast: piece.isLast))
+        }
+        bufferedBytes = unread.isComplete ? unread.count : 0
         closeIfComplete()
     }
 
@@ -328,7 +359,7 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     private var wasSent: Bool {
-        if case .lane = route { peer?.lane.wasWritten(frame) == true } else { false }
+        frame > 0 && peer?.lane.wasWritten(frame) == true
     }
 
     // MARK: Ending
@@ -342,12 +373,17 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     private func closeIfComplete() {
-        if isAnswered, !isSending, !isReceiving, delayedReply == nil { close() }
+        guard isAnswered, !isSending, !isReceiving, delayedReply == nil else { return }
+        // A method that has completed its reply reads no more.
+        guard case .outgoing = id, !unread.isEmpty else { return close() }
+        if case .lane(let call) = route { peer?.calls[call] = nil }
+        route = .draining
     }
 
     private func close() {
         if case .lane(let call) = route { peer?.calls[call] = nil }
         route = .ended
+        (unread, bufferedBytes) = (ReceiveBuffer(), 0)
         pending = []
         delayedReply = nil
         cancelTimer()

@@ -97,8 +97,10 @@ package struct CallOrder: Sendable {
     package var isStreamed: Bool
     /// The time for the whole call; `nil` for no limit.
     package var timeout: Duration?
-    /// Whether the call ends as soon as a dial fails, because another member can take it.
+    /// Whether the call ends as soon as all routes fail, because another member can take it.
     package var failsFast: Bool = false
+    /// Whether the call ends when its member lives, and has been unreachable for some seconds.
+    package var needsRoute: Bool = false
 
     package init(
         _ member: String,

@@ -10,6 +10,12 @@ struct LaneCounts {
     var answered: UInt64 = 0
     /// Connections that lanes have used.
     var opened: UInt64 = 0
+    /// Those of them that lead through a relay.
+    var detours: UInt64 = 0
+    /// Dials that a peer has asked for.
+    var dialledBack: UInt64 = 0
+    /// Bytes of other members' lanes that this node has passed on.
+    var relayedBytes: UInt64 = 0
     var messagesSent: UInt64 = 0
     var messagesAcknowledged: UInt64 = 0
     var bytesSent: UInt64 = 0
@@ -32,6 +38,25 @@ extension LanePool {
             $0.peers.count
         },
         .gauge("lanes_open", "Lanes with an open connection.") { $0.openLanes },
+        .gauge("lanes_detoured", "Lanes that lead through a third member.") {
+            $0.peers.values.count { $0.lane.relay != nil }
+        },
+        .gauge("lanes_unreachable", "Lanes that find no route to a living member.") {
+            $0.peers.values.count { $0.route == .unreachable && $0.lane.dialer.isPeerAlive }
+        },
+        .gauge("lanes_relayed", "Connections of other members that this node relays.") {
+            $0.relay.count
+        },
+        .gauge("lane_window_bytes", "Memory that grown windows of bodies may take.") {
+            $0.budget.lentBytes
+        },
+        .counter("lane_detours", "Connections that opened through a third member.") {
+            $0.counts.detours
+        },
+        .counter("lane_dial_backs", "Dials that a peer has asked for.") { $0.counts.dialledBack },
+        .counter("lane_relayed_bytes", "Bytes that this node has relayed for other members.") {
+            $0.counts.relayedBytes
+        },
         .counter(
             "lane_connections",
             "Connections of lanes, by event.",

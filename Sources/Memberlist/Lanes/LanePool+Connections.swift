@@ -17,33 +17,42 @@ extension LanePool {
     /// Lanes that have an open connection.
     var openLanes: Int { peers.values.count { $0.lane.current != nil } }
 
-    func dial(_ peer: PeerLane) {
-        guard carries(peer), let address = node.zones.socketAddress(of: peer.endpoint),
-            peer.sockets.count < PeerLane.socketLimit, sockets < Self.socketLimit
-        else { return failDial(of: peer) }
-        let stream: OwnedSocket
-        do throws(Errno) {
-            stream = OwnedSocket(try StreamSocket.connecting(to: address))
-        } catch {
-            peer.isRefused = error == .connectionRefused
-            return failDial(of: peer)
+    /// Dials the peer directly, or the relay that is to pass the connection on.
+    func dial(_ peer: PeerLane, through relay: Membership.Member? = nil) {
+        guard let stream = connect(peer, through: relay) else {
+            if relay == nil { peer.lane.dialFailed(at: now) }
+            return
         }
         counts.dialled += 1
         let connection = LaneConnection(
             dialling: &peer.lane,
+            through: relay?.name,
             as: nextConnection(),
             random: randomBytes(32),
             framing: node.framing.lanes,
             at: now
         )
         let key = node.framing.laneKeys.primary
-        let socket = LaneSocket(connection, of: peer, key: key, isDialled: true, on: loop)
+        let socket = LaneSocket(
+            connection,
+            of: peer,
+            key: key,
+            isDialled: true,
+            isRelayed: relay != nil
+        )
         start(socket, of: peer, on: stream)
     }
 
-    private func failDial(of peer: PeerLane) {
-        peer.dialHasFailed()
-        peer.lane.dialFailed(at: now)
+    private func connect(_ peer: PeerLane, through relay: Membership.Member?) -> OwnedSocket? {
+        guard carries(peer), peer.sockets.count < PeerLane.socketLimit, sockets < Self.socketLimit,
+            let address = node.zones.socketAddress(of: relay?.endpoint ?? peer.endpoint)
+        else { return nil }
+        do throws(Errno) {
+            return OwnedSocket(try StreamSocket.connecting(to: address))
+        } catch {
+            if relay == nil { peer.isRefused = error == .connectionRefused }
+            return nil
+        }
     }
 
     private func start(_ socket: LaneSocket, of peer: PeerLane, on stream: OwnedSocket) {
@@ -60,7 +69,12 @@ extension LanePool {
     /// Answers the opening of a lane, with which a peer's stream has begun.
     func answer(to opening: [UInt8], from address: SocketAddress) -> InboundStream.Verdict {
         do throws(LaneCode) {
-            let (peer, socket) = try accept(opening)
+            guard isOn else { throw .off }
+            guard case .hello(let hello)? = try? LaneHandshake(opening) else { throw .malformed }
+            if try hello.asksToRelay(at: node.participant.name) {
+                return try relay.answer(hello, opening)
+            }
+            let (peer, socket) = try accept(hello, opening)
             counts.answered += 1
             return .handOver { [self] stream in start(socket, of: peer, on: stream) }
         } catch {
@@ -70,19 +84,15 @@ extension LanePool {
                 metadata: ["peer": "\(address)", "reason": "\(error.reason)"]
             )
             let message = "this node refuses the lane: \(error.reason)"
-            let framing = node.framing.lanes
-            return .reply(
-                LaneConnection.refusal(of: opening, error, message, framing: framing),
-                then: {}
-            )
+            return .reply(node.framing.lanes.refusal(of: opening, error, message), then: {})
         }
     }
 
-    private func accept(_ opening: [UInt8]) throws(LaneCode) -> (PeerLane, LaneSocket) {
-        guard isOn else { throw .off }
-        guard case .hello(let hello)? = try? LaneHandshake(opening) else { throw .malformed }
+    private func accept(_ hello: LaneHello, _ opening: [UInt8]) throws(LaneCode) -> (
+        PeerLane, LaneSocket
+    ) {
         guard hello.peer == node.participant.name, let member = node.participant[hello.name],
-            member.state != .left
+            member.state != .left, hello.relay.map({ node.participant[$0] != nil }) ?? true
         else { throw .wrongName }
         guard sockets < Self.socketLimit, unproven < Self.unprovenLimit, let peer = peer(member),
             peer.sockets.count < PeerLane.socketLimit
@@ -97,7 +107,13 @@ extension LanePool {
             framing: node.framing.lanes,
             at: now
         )
-        let socket = LaneSocket(connection, of: peer, key: hello.key, isDialled: false, on: loop)
+        let socket = LaneSocket(
+            connection,
+            of: peer,
+            key: hello.key,
+            isDialled: false,
+            isRelayed: hello.relay != nil
+        )
         return (peer, socket)
     }
 
@@ -107,7 +123,13 @@ extension LanePool {
         counts.opened += 1
         socket?.prove()
         peer.isRefused = false
-        if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
+        if socket?.isRelayed == true {
+            counts.detours += 1
+        } else {
+            detours.directLaneOpened(with: peer)
+            if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
+        }
+        peer.reportRoute()
         choice.opened(peer.name)
         for other in peer.sockets where other !== socket && other.connection.isOpen {
             peer.handle(other.connection.advance(to: now, for: &peer.lane), from: other)
@@ -121,13 +143,13 @@ extension LanePool {
             "lane connection ended",
             metadata: ["to": "\(peer.name)", "reason": "\(end.reason)"]
         )
-        guard let socket else { return }
+        // The relay may have caused the end, so it is no evidence about the peer or the link.
+        guard let socket, !socket.isRelayed else { return }
         if socket.isProven {
             node.watch.connectionEnded(end, of: peer)
         } else if socket.isDialled {
-            peer.isRefused = socket.isRefused
+            peer.isRefused = socket.isRefused && peer.lane.relay == nil
             if !peer.lane.isKept || !peer.hasNoWork { node.links.laneFailed(to: peer.name, end) }
-            if end == .lost || end == .notUnderstood { peer.dialHasFailed() }
         }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")
@@ -136,6 +158,8 @@ extension LanePool {
         // An inbound connection without a valid record may be a replay: it says nothing of the
         // member, so a recording cannot take the member's lane away.
         guard socket.isDialled || socket.isProven else { return }
+        // A dial beside an open connection must not take the lane away either.
+        guard socket.isProven || peer.lane.current == nil else { return }
         let incarnation: Incarnation = incarnation(of: peer.name)
         switch choice.ended(peer.name, end, wasOpen: socket.isProven, incarnation, at: now) {
         case .keepLane: break

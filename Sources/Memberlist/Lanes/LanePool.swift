@@ -18,8 +18,14 @@ final class LanePool {
     static let socketLimit = 2_048
     /// Inbound connections without a valid record yet: each may be a replayed handshake.
     static let unprovenLimit = 64
-    /// Streamed bodies that one peer may send at once, those of proxied requests included.
-    private static let bodies = 512
+    /// Windows that fill a link with a round trip of 80 ms, also with small messages.
+    static let settings: LaneSettings = {
+        var settings: LaneSettings = LaneSettings()
+        settings.grants.bodies = 512
+        settings.grants.windowBytes = 8 << 20
+        (settings.grants.windowFrames, settings.queueFrames) = (32_768, 32_768)
+        return settings
+    }()
     /// Bytes that one read takes at most.
     private static let bufferBytes = 256 << 10
 
@@ -28,6 +34,9 @@ final class LanePool {
     let isOn: Bool
     var choice: LaneChoice
     let checks: LaneChecks
+    private(set) lazy var detours: LaneDetours = LaneDetours(self)
+    private(set) lazy var relay: LaneRelay = LaneRelay(self)
+    var budget: BodyBudget = BodyBudget()
     var counts = LaneCounts()
     private(set) var peers: [MemberName: PeerLane] = [:]
     /// How far dropped lanes had come; a peer that was away sends its unconfirmed messages again.
@@ -116,18 +125,18 @@ final class LanePool {
     func peer(_ member: Membership.Member) -> PeerLane? {
         if let peer = peers[member.name] { return peer }
         guard peers.count < Self.laneLimit || dropQuietest() else { return nil }
-        var settings = LaneSettings()
-        settings.grants.bodies = Self.bodies
-        let lane = Lane(
+        var lane = Lane(
             from: node.participant.name,
             to: member.name,
             epoch: newEpoch(),
-            settings: settings,
+            settings: Self.settings,
             seed: generator.next(),
             journal: formerPositions[member.name]
                 ?? node.delegate?.storedPosition(of: member.name.text),
             at: now
         )
+        lane.dialer.allowsDetours = detours.areAllowed(with: member.name)
+        lane.dialer.isPeerAlive = member.state != .dead
         let peer = PeerLane(
             member.name,
             at: member.endpoint,
@@ -170,6 +179,7 @@ final class LanePool {
     /// Ends all lanes, and fails what they have not sent.
     func shutDown() {
         checks.shutDown()
+        relay.shutDown()
         for message in peers.values.flatMap({ $0.abandonMessages() }) { message.abandon() }
         for peer in Array(peers.values) { drop(peer) }
     }
@@ -182,8 +192,9 @@ final class LanePool {
         choice.forget(member.name)
         guard let peer = peers[member.name] else { return }
         peer.endsWithConnection = false
-        if peer.losesCallsWithConnection {
-            peer.lane.forgetFailures(at: now)
+        peer.lane.dialer.isPeerAlive = true
+        if peer.losesCallsWithConnection || peer.route == .unreachable {
+            peer.lane.dialer.forgetFailures(at: now)
             peer.touch()
         }
         (peer.losesCallsWithConnection, peer.awaitedUntil) = (false, nil)
@@ -200,6 +211,7 @@ final class LanePool {
     func memberDied(_ name: MemberName) {
         guard let peer = peers[name] else { return }
         peer.losesCallsWithConnection = true
+        peer.lane.dialer.isPeerAlive = false
         peer.awaitedUntil = node.participant.awaitedUntil(name)
         peer.touch()
     }

@@ -19,6 +19,8 @@ final class LaneSocket: ReadinessHandler {
 
     /// Whether this node has dialled the connection.
     let isDialled: Bool
+    /// Whether the socket leads to a relay, so that TCP knows nothing about the peer.
+    let isRelayed: Bool
     /// The name of the cluster key that protects the connection; 0 without encryption.
     let key: UInt64
     var connection: LaneConnection
@@ -32,8 +34,6 @@ final class LaneSocket: ReadinessHandler {
     private var owned: OwnedSocket?
     private var interest: Interest
     private var hasSaidEnd = false
-    /// Bytes that this system has taken.
-    private var written: UInt64 = 0
     private var offsets = FrameOffsets()
     private var look: TimerID?
     private var nextLook = firstLook
@@ -43,13 +43,14 @@ final class LaneSocket: ReadinessHandler {
         of peer: PeerLane,
         key: UInt64,
         isDialled: Bool,
-        on loop: EventLoop
+        isRelayed: Bool
     ) {
         self.connection = connection
         self.peer = peer
         self.key = key
         self.isDialled = isDialled
-        self.loop = loop
+        self.isRelayed = isRelayed
+        loop = peer.pool.loop
         interest = isDialled ? [.read, .write] : .read
     }
 
@@ -64,6 +65,23 @@ final class LaneSocket: ReadinessHandler {
     var address: SocketAddress? { owned?.socket.peer }
 
     func prove() { isProven = true }
+
+    /// Bytes that this system has taken.
+    private var written: UInt64 { UInt64(connection.sentBytes) }
+
+    /// Does what is due at the connection's deadline.
+    func advance(to now: Instant) {
+        do throws(Errno) {
+            let isDirect: Bool = connection.isOpen && !isRelayed
+            let bytes: Int? = isDirect ? try owned?.socket.unacknowledgedBytes() : nil
+            peer.handle(
+                connection.advance(to: now, for: &peer.lane, unconfirmed: bytes),
+                from: self
+            )
+        } catch {
+            end(after: error)
+        }
+    }
 
     // MARK: Reading
 
@@ -132,10 +150,10 @@ final class LaneSocket: ReadinessHandler {
     /// Writes what the lane has to send, as far as the socket takes it.
     func flush(at now: Instant) {
         guard let owned else { return }
+        guard !connection.isOver else { return close() }
         let peer = peer
         do throws(Errno) {
             let hasMore = try write(to: owned, for: peer, at: now)
-            if connection.isOver { return close() }
             if connection.isClosing, connection.unsentCount == 0, !hasSaidEnd {
                 hasSaidEnd = true
                 try owned.socket.shutdownWriting()
@@ -159,7 +177,7 @@ final class LaneSocket: ReadinessHandler {
     ) throws(Errno) -> Bool {
         for _ in 0..<Self.writesPerTurn {
             connection.fill(from: &peer.lane, at: now)
-            if peer.lane.current == connection.id {
+            if peer.lane.current == connection.id, !isRelayed {
                 let end = written + UInt64(connection.unsentCount)
                 offsets.add(frame: peer.lane.writtenThrough, end: end)
             }
@@ -168,7 +186,7 @@ final class LaneSocket: ReadinessHandler {
                 try owned.socket.write(bytes)
             }
             guard case .bytes(let count) = outcome else { return true }
-            written += UInt64(count)
+            if !isProven { peer.lane.dialer.connected(connection.id) }
             peer.pool.counts.bytesSent += UInt64(count)
             connection.sent(count, at: now)
             guard connection.unsentCount == 0 else { return true }

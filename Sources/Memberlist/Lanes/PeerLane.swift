@@ -2,6 +2,7 @@
 
 import DequeModule
 import Determinism
+import Membership
 import Messaging
 import Reactor
 import Wire
@@ -11,8 +12,10 @@ import Wire
 /// The state machine `Lane` decides what happens. This class carries out its events, writes at the
 /// end of each turn, and keeps the lane's one timer.
 final class PeerLane: DeadlineHandler {
-    /// Connections at once: the one in use, one that this node dials, and those the peer dials.
-    static let socketLimit = 4
+    /// Connections at once: the one in use, a closing one, and a round of dials by each side.
+    static let socketLimit = 2 + 2 * (1 + 2 * LaneDialer.relaysPerStep)
+    /// How long a call that `needsRoute` waits for a living member that cannot be reached.
+    private static let routeTimeout: Duration = .seconds(10)
     /// Calls and replies that may wait for room on the lane.
     private static let stalledLimit = 4_096
 
@@ -42,6 +45,12 @@ final class PeerLane: DeadlineHandler {
     private(set) var isDropped = false
     /// Since when messages have waited without a confirmation; `nil` if no message waits.
     private(set) var waitingSince: Instant?
+    /// The published route; `nil` if the lane is direct, or has not needed a connection.
+    private(set) var route: LaneRoute?
+    /// Bytes of complete bodies that wait for their readers; the lane counts them no more.
+    var bufferedBytes: Int = 0 { didSet { updateLoan() } }
+    /// Bytes that this peer has of the node's `BodyBudget`.
+    private var loan: Int = 0
     private var isTouched = false
     private var armed: (timer: TimerID, at: Instant)?
 
@@ -61,7 +70,7 @@ final class PeerLane: DeadlineHandler {
 
     /// Whether the lane can be dropped without losing anything.
     private var isBlank: Bool {
-        sockets.isEmpty && isIdle && lane.accepted == nil && !lane.isKept
+        sockets.isEmpty && isIdle && lane.accepted == nil && !lane.isKept && route == nil
     }
 
     /// Whether no message and no call of this node is under way on the lane.
@@ -103,12 +112,33 @@ final class PeerLane: DeadlineHandler {
         while let first = stalled.first, first.retry(at: now) { stalled.removeFirst() }
         for socket in sockets where !isDropped {
             if let due = socket.connection.nextDeadline(with: lane), due <= now {
-                handle(socket.connection.advance(to: now, for: &lane), from: socket)
+                socket.advance(to: now)
             }
             socket.flush(at: now)
         }
         guard !isDropped else { return }
+        reportRoute()
+        if lane.dialer.takeFailure() { dialsHaveFailed(at: now) }
+        updateLoan()
         if isBlank { pool.drop(self) } else { arm(at: now) }
+    }
+
+    /// Publishes the lane's route if it has changed.
+    func reportRoute() {
+        var present: LaneRoute? = lane.relay.map { .detour($0.text) }
+        if lane.dialer.unreachableSince != nil { present = .unreachable }
+        if isDropped { present = nil }
+        guard present != route else { return }
+        pool.detours.routeChanged(of: self, to: present)
+        route = present
+    }
+
+    /// Tells the budget what the lane has borrowed, and the lane what it may borrow.
+    ///
+    /// Call this before and after anything that can grow a window.
+    func updateLoan() {
+        let borrowed: Int = isDropped ? 0 : lane.borrowedBytes
+        lane.borrowLimit = borrowed + pool.budget.change(&loan, to: borrowed + bufferedBytes)
     }
 
     /// Sets the timer for the earliest deadline of the lane and its connections.
@@ -157,6 +187,8 @@ final class PeerLane: DeadlineHandler {
             if !arrived.isEmpty { pool.deliver(exchange(&arrived, with: []), from: self) }
             switch event {
             case .dial: pool.dial(self)
+            case .askToDial: pool.detours.askToDial(self)
+            case .dialRelays: pool.detours.dialRelays(for: self)
             case .opened: pool.opened(self, socket)
             case .ended(_, let end): pool.ended(socket, end, of: self)
             case .message: break
@@ -197,7 +229,7 @@ final class PeerLane: DeadlineHandler {
         let copies = messages.removeAcknowledged(through: frame)
         waitingSince = nil
         pool.counts.messagesAcknowledged += UInt64(copies.count)
-        for copy in copies { copy.update(.delivered) }
+        for copy in copies { copy.confirm(detour: lane.relay?.text) }
         batches.acknowledged(through: frame)
     }
 
@@ -216,10 +248,19 @@ final class PeerLane: DeadlineHandler {
         return true
     }
 
-    /// Ends the calls that do not wait for another dial.
-    func dialHasFailed() {
-        guard lane.current == nil else { return }
-        for call in stalled + calls.values where call.failsFast { call.lost() }
+    /// Ends the calls that do not wait for another round of dials.
+    private func dialsHaveFailed(at now: Instant) {
+        let isOverdue: Bool =
+            lane.dialer.unreachableSince.map { $0 + Self.routeTimeout <= now } == true
+            && pool.node.participant[name]?.state == .alive
+        for call in stalled + calls.values {
+            if isOverdue, call.needsRoute {
+                call.lost()
+            } else if call.failsFast {
+                // A stalled connection may still bring the reply.
+                call.perform(.withdraw(evenIfSent: lane.current == nil))
+            }
+        }
     }
 
     private func loseCalls() {
@@ -248,6 +289,8 @@ final class PeerLane: DeadlineHandler {
         guard !isDropped else { return [] }
         for socket in sockets { socket.abandon() }
         isDropped = true
+        reportRoute()
+        updateLoan()
         if let armed { pool.loop.cancel(armed.timer) }
         armed = nil
         let calls = stalled + self.calls.values
@@ -276,59 +319,5 @@ final class PeerLane: DeadlineHandler {
             }
             return copy.message
         }
-    }
-}
-
-/// The copies of messages on a lane that its peer has not acknowledged, oldest first.
-struct UnacknowledgedMessages {
-    /// A copy, and the number of its last frame, which grows from copy to copy.
-    typealias Entry = (frame: UInt64, copy: MessageCopy)
-
-    private var entries: Deque<Entry> = []
-    /// How many of the first entries the peer's system is known to have received.
-    private var sent = 0
-
-    var isEmpty: Bool { entries.isEmpty }
-    var count: Int { entries.count }
-    /// Whether the peer's system may still lack some copy.
-    var hasUnsent: Bool { sent < entries.count }
-
-    mutating func append(_ copy: MessageCopy, frame: UInt64) { entries.append((frame, copy)) }
-
-    /// Notes that the peer's system has every frame up to this one.
-    ///
-    /// - Returns: the copies for which that is news.
-    mutating func sent(through frame: UInt64) -> [MessageCopy] {
-        let start = sent
-        while sent < entries.count, entries[sent].frame <= frame { sent += 1 }
-        return entries[start..<sent].map(\.copy)
-    }
-
-    /// Removes and returns the copies up to this frame.
-    mutating func removeAcknowledged(through frame: UInt64) -> [MessageCopy] {
-        var copies: [MessageCopy] = []
-        while let first = entries.first, first.frame <= frame {
-            copies.append(first.copy)
-            entries.removeFirst()
-        }
-        sent = max(0, sent - copies.count)
-        return copies
-    }
-
-    /// Removes a copy if `withdraw` takes back the message of its frame.
-    mutating func remove(_ copy: MessageCopy, if withdraw: (UInt64) -> Bool) -> Bool {
-        // Messages expire in about the order in which they were sent, so the search is short.
-        let found = entries.firstIndex {
-            $0.copy.message === copy.message && $0.copy.index == copy.index
-        }
-        guard let found, withdraw(entries[found].frame) else { return false }
-        entries.remove(at: found)
-        if found < sent { sent -= 1 }
-        return true
-    }
-
-    mutating func removeAll() -> [Entry] {
-        defer { self = UnacknowledgedMessages() }
-        return Array(entries)
     }
 }

@@ -204,6 +204,9 @@ extension Node {
     /// The latest probe of each member.
     package var latestProbes: LatestProbes { published.latestProbes }
 
+    /// The members that the node does not reach directly.
+    package var routes: LaneRoutes { published.routes }
+
     /// How far the node has come.
     ///
     /// Reading this never waits.

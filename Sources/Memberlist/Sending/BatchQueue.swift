@@ -198,13 +198,14 @@ final class BatchQueue {
 
     // MARK: The lane
 
-    /// Queues copies on a lane, up to half of its limits: single messages and calls keep the rest.
+    /// Queues copies on a lane, and leaves a part of its limits to single messages and calls.
     ///
     /// - Returns: the frames of these copies, and whether further ones wait for room.
     func fill(_ lane: inout Lane) -> (frames: ClosedRange<UInt64>?, wantsMore: Bool) {
         let messages = batch?.messages ?? []
         let (first, start) = (lane.lastNumber + 1, next)
-        let (frameLimit, byteLimit) = (lane.settings.queueFrames / 2, lane.settings.queueBytes / 2)
+        let frameLimit: Int = lane.settings.queueFrames / 4 * 3
+        let byteLimit: Int = lane.settings.queueBytes / 2
         var (position, wantsMore) = (start, false)
         // Swift checks each access to a property of a class, which would double the cost of a copy.
         let copies: [Copy] = copies
@@ -257,6 +258,7 @@ final class BatchQueue {
         let count = onLane.firstIndex { $0.frame > frame } ?? onLane.count
         note(.delivered, for: 0..<count, completes: .delivered)
         node.lanes.counts.messagesAcknowledged += UInt64(count)
+        if let relay = peer?.lane.relay { batch?.detours[member.name.text] = relay.text }
         onLane.removeFirst(count)
         sentOnLane -= count
         if onLane.isEmpty { pause() }

@@ -138,6 +138,8 @@ final class OutgoingBatch: DeadlineHandler {
     let deadline: Instant
     /// Whether the time is over or the node shuts down, so that no further copy is begun.
     private(set) var isEnding: Bool = false
+    /// See `BatchResult.detours`.
+    var detours: [String: String] = [:]
     private let queues: [BatchQueue]
     private let loop: EventLoop
     private let startedAt: Instant
@@ -188,7 +190,7 @@ final class OutgoingBatch: DeadlineHandler {
     private func complete() {
         guard let completion = completion.take() else { return }
         if let timer { loop.cancel(timer) }
-        var result = BatchResult()
+        var result = BatchResult(detours: detours)
         for queue in queues { queue.leaveBatch(addingTo: &result) }
         result.incomplete.sort { $0.index < $1.index }
         completion(result)

@@ -102,6 +102,8 @@ public struct BatchResult: Sendable, Equatable {
     public internal(set) var pending: Int = 0
     /// The failed and the pending copies, in the order of their messages.
     public internal(set) var incomplete: [Incomplete] = []
+    /// For each recipient that got copies through a third member, the name of that member.
+    public internal(set) var detours: [String: String] = [:]
 }
 
 /// Why a batch has no result; nothing was sent, unless the task was cancelled.

@@ -202,6 +202,8 @@ public struct Delivery: Sendable, Equatable {
     public let isConfirmable: Bool
     /// The reason, if the copy failed; otherwise `nil`.
     public internal(set) var failure: DeliveryFailure?
+    /// The third member through which the copy was delivered (``NodeSettings/detours``).
+    public internal(set) var detour: String?
     /// Whether the copy has failed because no lane could carry its topic.
     ///
     /// `failure` is then `unusableAddress`, since a released enum gets no further case.
@@ -215,7 +217,8 @@ extension Delivery: CustomStringConvertible {
     public var description: String {
         let name = PrintableText.escaping(recipient)
         guard let failure else {
-            return "\(status) to \(name) by \(path), \(bytes) bytes in \(elapsed)"
+            let route: String = detour.map { " through \(PrintableText.escaping($0))" } ?? ""
+            return "\(status) to \(name) by \(path)\(route), \(bytes) bytes in \(elapsed)"
         }
         let reason: String = lacksLane ? "its topic needs a lane" : failure.description
         let outcome: String = hasNotArrived ? "not sent to" : "not known to have reached"

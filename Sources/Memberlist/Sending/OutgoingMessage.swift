@@ -26,6 +26,8 @@ final class OutgoingMessage: DeadlineHandler {
         fileprivate(set) var elapsed = Duration.zero
         /// See `Delivery.lacksLane`.
         fileprivate(set) var lacksLane: Bool = false
+        /// See `Delivery.detour`.
+        fileprivate(set) var detour: String?
 
         var isConfirmable: Bool { path == .lane || confirmsLocally }
 
@@ -117,6 +119,7 @@ final class OutgoingMessage: DeadlineHandler {
             status: recipient.status,
             isConfirmable: recipient.isConfirmable,
             failure: recipient.failure,
+            detour: recipient.detour,
             lacksLane: recipient.lacksLane
         )
     }
@@ -164,6 +167,12 @@ struct MessageCopy {
     /// Notes how far the copy has come, unless it has come as far already.
     func update(_ status: DeliveryStatus, _ failure: DeliveryFailure? = nil) {
         message.update(index, status, failure)
+    }
+
+    /// Notes that the recipient has confirmed the copy on a lane.
+    func confirm(detour: String?) {
+        message.recipients[index].detour = detour
+        update(.delivered)
     }
 
     /// Notes that the copy goes over a stream, even if a lane was to carry it.

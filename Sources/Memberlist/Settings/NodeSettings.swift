@@ -185,6 +185,12 @@ public struct NodeSettings: Sendable {
     /// Messages and calls that name it are still taken for as long as a suspicion would have
     /// lasted, and arrive if it starts again.
     public var detectsCrashes: Bool = true
+    /// Which members are reached by another route when this node cannot connect to them.
+    ///
+    /// It needs ``lanes``. ``Delivery/detour`` names the third member that a message went through.
+    public var detours: DetourPolicy = .auto
+    /// Whether this node passes on the lanes of two other members that cannot reach each other.
+    public var relaysLanes: Bool = true
 
     // MARK: The application and its metrics
 

@@ -64,6 +64,9 @@ final class PacketTransport: ReadinessHandler {
             if case .ack(let ack) = message, node.tester.take(ack) { continue }
             node.run(node.participant.receive(message, from: endpoint, at: node.loop.now))
             if case .ack(let ack) = message { node.links.note(ack, from: endpoint) }
+            if case .ping(let ping) = message, ping.wantsLane {
+                node.lanes.detours.dialBack(after: ping)
+            }
         }
         if node.tester.isRunning, !packet.messages.isEmpty { node.tester.hear(from: endpoint) }
         isReadingCompound = false

@@ -89,8 +89,14 @@ extension Lane {
             outgoing.count + 64 <= settings.queueFrames
         else { return 0 }
         let credit = Int(clamping: sending.limit - sending.sent)
-        let bodies = settings.queuedBodyBytes - outgoing.bodyBytes
-        let queue = settings.queueBytes - outgoing.bytes
+        // A quarter of the peer's window stays free for messages and calls.
+        let wanted: Int = min(sendWindow.size, settings.grownBytes, peerGrants.windowBytes / 4 * 3)
+        let extra: Int = max(
+            0,
+            min(wanted - settings.queuedBodyBytes, borrowLimit - borrowedCredit)
+        )
+        let bodies = settings.queuedBodyBytes + extra - outgoing.bodyBytes
+        let queue = settings.queueBytes - held.bytes
         return max(0, min(credit, bodies, queue))
     }
 
@@ -124,16 +130,27 @@ extension Lane {
     }
 
     /// Notes that the application has consumed bytes of a received body, so that more may come.
-    package mutating func consume(_ bytes: Int, of call: LaneCallID) {
+    package mutating func consume(_ bytes: Int, of call: LaneCallID, at now: Instant) {
         guard var state = self[call], state.receiving.isOpen else { return }
-        let left = state.receiving.received - state.receiving.consumed
-        state.receiving.consumed += min(UInt64(max(0, bytes)), left)
-        let window = UInt64(settings.grants.bodyWindowBytes)
-        let granted = state.receiving.consumed + window
-        if granted - state.receiving.granted >= window / 2 {
+        let count: Int = min(
+            max(0, bytes),
+            Int(state.receiving.received - state.receiving.consumed)
+        )
+        state.receiving.consumed += UInt64(count)
+        state.receiving.window.notePassed(count, roundTrip: roundTrip, at: now)
+        borrowedCredit -= state.receiving.borrowed
+        let first: Int = settings.grants.bodyWindowBytes
+        let wanted: Int = min(state.receiving.window.size, settings.grownBytes)
+        // Credit cannot be taken back, so half of what is left stays for other bodies.
+        let extra: Int = max(0, min(wanted - first, (borrowLimit - borrowedBytes) / 2))
+        let granted: UInt64 = state.receiving.consumed + UInt64(first + extra)
+        if granted >= state.receiving.granted + UInt64(first / 2) {
             state.receiving.granted = granted
             scheduleCredit(for: call, &state)
         }
+        let open: Int = Int(state.receiving.granted - state.receiving.consumed)
+        state.receiving.borrowed = max(0, open - first)
+        borrowedCredit += state.receiving.borrowed
         self[call] = state
     }
 
@@ -186,6 +203,7 @@ extension Lane {
     mutating func endReceiving(_ state: inout LaneCallState) {
         if state.receiving.isOpen { receivingBodies -= 1 }
         state.receiving.isOpen = false
+        borrowedCredit -= exchange(&state.receiving.borrowed, with: 0)
     }
 
     /// Whether the peer has acknowledged every frame up to this one.
@@ -257,6 +275,9 @@ struct LaneCallState: Equatable, Sendable {
         var granted: UInt64 = 0
         /// Whether the call is in `Lane.creditsDue`.
         var isCreditDue = false
+        var window: GrowingWindow = GrowingWindow()
+        /// This body's part of `Lane.borrowedCredit`.
+        var borrowed: Int = 0
     }
 
     let deadline: Instant?

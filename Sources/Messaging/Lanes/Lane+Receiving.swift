@@ -23,7 +23,7 @@ extension Lane {
             return
         }
         lastActivity = now
-        failures = 0
+        dialer.failures = 0
         let body = content.bytes(8...)
         switch type {
         case .message:
@@ -43,9 +43,13 @@ extension Lane {
     }
 
     /// Handles an acknowledgement of every frame up to `number`.
-    mutating func receive(acknowledgement number: UInt64) throws(LaneFault) {
-        if number >= outgoing.first { failures = 0 }
+    mutating func receive(acknowledgement number: UInt64, at now: Instant) throws(LaneFault) {
+        if number >= outgoing.first { (dialer.failures, replacements) = (0, 0) }
+        let bodyBytes: Int = outgoing.bodyBytes
         if try outgoing.acknowledge(through: number) { events.append(.accepted(through: number)) }
+        if outgoing.bodyBytes < bodyBytes {
+            sendWindow.notePassed(bodyBytes - outgoing.bodyBytes, roundTrip: roundTrip, at: now)
+        }
         offerRoom()
     }
 

@@ -10,6 +10,7 @@ extension Lane {
         as side: LaneSide,
         random: [UInt8],
         key: UInt64,
+        through relay: MemberName? = nil,
         answering peer: LaneHello? = nil
     ) -> LaneHello {
         // After a restart of the peer, what this node has received before is of no use.
@@ -28,7 +29,8 @@ extension Lane {
             first: outgoing.first,
             grants: settings.grants,
             name: name,
-            peer: self.peer
+            peer: self.peer,
+            relay: relay
         )
     }
 
@@ -37,20 +39,24 @@ extension Lane {
         guard hello.versions.overlaps(LaneHello.versions) else { return .version }
         guard hello.name == peer, hello.peer == name, name != peer else { return .wrongName }
         guard hello.grants.isPossible else { return .grants }
+        guard hello.relay == nil else { return dialer.allowsDetours ? nil : .noDetour }
         // If both nodes dial, the connection of the one whose name comes first counts.
-        guard dialling == nil || peer < name else { return .crossed }
+        guard !dialer.isConnected || peer < name else { return .crossed }
         return nil
     }
 
     /// Uses a connection from now on.
     ///
-    /// - Returns: `false` if the lane has acknowledged too many frames since its hello.
+    /// - Returns: `false` if the lane has acknowledged too many frames since its hello, or if
+    ///   its own dial has opened since and has priority.
     mutating func adopt(
         _ connection: LaneConnectionID,
         _ hellos: LaneHellos,
         at now: Instant
     ) throws(LaneFault) -> Bool {
         let (hello, own) = (hellos.peers, hellos.own)
+        let isCrossed: Bool = hellos.dialsBefore != dialer.successes && current != nil
+        guard !isCrossed || peer < name else { return false }
         let isNewEpoch = incoming.epoch != hello.epoch
         // A peer that has restarted knows its last message, and not the calls that it had since.
         let received = hello.peerEpoch == epoch ? hello.received : own.first - 1
@@ -64,9 +70,9 @@ extension Lane {
         if isNewEpoch || last > incoming.received {
             incoming = IncomingFrames(after: LanePosition(epoch: hello.epoch, number: last))
         }
-        current = connection
-        dialling = nil
-        isDialAsked = false
+        if stall != nil { replacements += 1 }
+        (current, relay, stall) = (connection, own.relay, nil)
+        dialer.opened(connection, through: relay, at: now)
         lastActivity = now
         peerGrants = hello.grants
         incoming.resume()
@@ -76,7 +82,7 @@ extension Lane {
             if isRewindable { outgoing.rewind(to: received + 1) } else { skipping = connection }
         }
         try outgoing.resume(after: received)
-        if hello.peerEpoch == epoch { try receive(acknowledgement: hello.accepted) }
+        if hello.peerEpoch == epoch { try receive(acknowledgement: hello.accepted, at: now) }
         renewCredits()
         offerRoom()
         return true
@@ -120,9 +126,10 @@ extension Lane {
             // The peer waits for frames that are gone; of a new epoch it takes any first number.
             epoch = epoch.next
         }
-        guard connection == current || connection == dialling else { return }
-        if connection == current { current = nil }
-        if connection == dialling { dialling = nil }
-        postponeDial(at: now)
+        guard connection == current else {
+            return dialer.ended(connection, reason, for: need, at: now)
+        }
+        (current, relay, stall) = (nil, nil, nil)
+        dialer.beginPause(at: now)
     }
 }

@@ -44,16 +44,24 @@ package struct Lane: Equatable, Sendable {
     package var isKept: Bool = false
     /// The open connection.
     package internal(set) var current: LaneConnectionID?
-    /// The connection that this node is opening.
-    var dialling: LaneConnectionID?
+    /// The member through which `current` leads; `nil` if it is direct.
+    package internal(set) var relay: MemberName?
+    /// What is wrong with `current`.
+    var stall: LaneStall?
+    /// Stalled connections that were replaced since the peer last confirmed a frame or a ping.
+    var replacements: Int = 0
+    /// The round trip of the latest connection.
+    package internal(set) var roundTrip: Duration = .zero
+    package var dialer: LaneDialer
     /// A connection on which the peer may wait for acknowledged frames, too many to be rewound.
     var skipping: LaneConnectionID?
-    /// Whether the driver has got a `dial` event and has not dialled yet.
-    var isDialAsked = false
-    /// Connections that have failed since one was of use.
-    var failures = 0
-    var redialAt: Instant
-    var random: SplitMix64
+
+    /// The most that `borrowedBytes` may grow to; the driver takes it from its `BodyBudget`.
+    package var borrowLimit: Int = 0
+    /// The credit of the received bodies beyond their first windows.
+    var borrowedCredit: Int = 0
+    /// The window for all bodies that this node sends.
+    var sendWindow: GrowingWindow = GrowingWindow()
 
     /// When to acknowledge frames at the latest.
     var acknowledgementDue: Instant?
@@ -79,8 +87,7 @@ package struct Lane: Equatable, Sendable {
         self.peer = peer
         self.epoch = epoch
         self.settings = settings
-        random = SplitMix64(seed: seed)
-        redialAt = now
+        dialer = LaneDialer(settings, seed: seed, at: now)
         lastActivity = now
         if let journal { incoming = IncomingFrames(after: journal) }
     }
@@ -123,7 +130,7 @@ package struct Lane: Equatable, Sendable {
     package func hasRoom(for bytes: Int) -> Bool {
         let frames = max(1, (bytes + LaneLimits.pieceBytes - 1) / LaneLimits.pieceBytes)
         return outgoing.count + frames <= settings.queueFrames
-            && outgoing.bytes + bytes <= settings.queueBytes
+            && held.bytes + bytes <= settings.queueBytes
     }
 
     /// Takes back a message, if none of it was ever written to a connection.
@@ -148,8 +155,16 @@ package struct Lane: Equatable, Sendable {
 
     // MARK: State
 
-    /// The frames and bytes that the peer has not acknowledged.
-    package var held: (frames: Int, bytes: Int) { (outgoing.count, outgoing.bytes) }
+    /// The frames and bytes that the peer has not acknowledged, without borrowed bytes.
+    package var held: (frames: Int, bytes: Int) { (outgoing.count, outgoing.bytes - borrowedQueue) }
+
+    /// Bytes that bodies in both directions hold or may hold beyond their first windows.
+    package var borrowedBytes: Int { borrowedCredit + borrowedQueue }
+
+    var borrowedQueue: Int { max(0, outgoing.bodyBytes - settings.queuedBodyBytes) }
+
+    /// Whether this node waits for the peer: for an acknowledgement, or for the end of a call.
+    var waitsForPeer: Bool { !outgoing.isEmpty || !ours.isEmpty }
 
     /// The last frame that was written to the present connection.
     package var writtenThrough: UInt64 { outgoing.cursor - 1 }
@@ -178,6 +193,8 @@ package struct Lane: Equatable, Sendable {
         precondition(sending == sendingBodies, "\(sendingBodies) bodies are sent of \(sending)")
         let coming = calls.count { $0.receiving.isOpen }
         precondition(coming == receivingBodies, "\(receivingBodies) bodies come of \(coming)")
+        let credit: Int = calls.reduce(0) { $0 + $1.receiving.borrowed }
+        precondition(credit == borrowedCredit, "\(borrowedCredit) bytes are borrowed of \(credit)")
         precondition(theirs.count <= settings.grants.calls, "\(theirs.count) calls of the peer")
         precondition(!calls.contains { $0.isOver }, "a call that is over is kept")
         precondition(events.isEmpty, "\(events) are not handled")
@@ -203,47 +220,27 @@ package enum LaneSendError: Error, Hashable, Sendable {
 extension Lane {
     /// When to call `advance(to:)` next; `nil` if there is nothing to wait for.
     package var nextDeadline: Instant? {
-        guard wantsConnection else { return earliestDeadline }
-        return min(redialAt, earliestDeadline ?? redialAt)
+        guard let dial = dialer.nextDeadline(for: need) else { return earliestDeadline }
+        return min(dial, earliestDeadline ?? dial)
     }
 
     /// Ends the calls whose deadline has passed, and asks for a connection if the lane needs one.
     package mutating func advance(to now: Instant) -> [LaneEvent] {
         if let earliestDeadline, earliestDeadline <= now { expireCalls(at: now) }
-        if wantsConnection, redialAt <= now {
-            isDialAsked = true
-            events.append(.dial)
+        if let event = dialer.advance(to: now, for: need, roundTrip: roundTrip) {
+            events.append(event)
         }
         return takeEvents()
     }
 
-    /// Notes that the driver could not begin to dial.
-    package mutating func dialFailed(at now: Instant) {
-        isDialAsked = false
-        postponeDial(at: now)
-    }
+    /// Notes that the driver could not begin the direct dial.
+    package mutating func dialFailed(at now: Instant) { dialer.failedToBegin(for: need, at: now) }
 
-    /// Lets the next dial begin at once, however many have failed.
-    package mutating func endDialPause(at now: Instant) { redialAt = min(redialAt, now) }
-
-    private var wantsConnection: Bool {
-        current == nil && dialling == nil && !isDialAsked
-            && (isKept || !outgoing.isEmpty || !ours.isEmpty)
-    }
-
-    /// Ends the pause before the next dial, because the peer is back.
-    package mutating func forgetFailures(at now: Instant) {
-        failures = 0
-        endDialPause(at: now)
-    }
-
-    /// Delays the next dial; the pause doubles with each failure.
-    mutating func postponeDial(at now: Instant) {
-        let doubled = settings.redialAfter * (1 << min(failures, 16))
-        failures += 1
-        let pause = min(doubled, settings.redialAtMost)
-        // Without chance, two nodes that dialled at once would do so again and again.
-        redialAt = now + (pause - random.part(of: pause / 2))
+    var need: LaneDialer.Need {
+        if current != nil, stall == nil { return relay == nil ? .nothing : .returning }
+        if waitsForPeer { return .work }
+        if dialer.unreachableSince != nil, dialer.isPeerAlive { return .retesting }
+        return isKept ? .watching : .nothing
     }
 
     private mutating func expireCalls(at now: Instant) {
@@ -260,81 +257,6 @@ extension Lane {
             case .theirs: forget(call)
             }
             events.append(.cancelled(call, .deadline))
-        }
-    }
-}
-
-/// An event of a lane or its connection, for the driver, which handles events in order.
-package enum LaneEvent: Equatable, Sendable {
-    /// The lane needs a connection: dial the peer, and create a `LaneConnection`.
-    case dial
-    /// A connection is open. `anew` says that the peer has restarted, so that former calls are
-    /// over.
-    case opened(anew: Bool)
-    /// A message has arrived, for the first time. Pass its position to `Lane.accept(through:)` once
-    /// the application holds the message.
-    case message(LanePosition, [UInt8], topic: String? = nil)
-    /// The peer holds every message up to this frame.
-    case accepted(through: UInt64)
-    case call(LaneCall)
-    case reply(LaneReply)
-    /// A piece of a streamed body has arrived. `Lane.consume(_:of:)` lets the peer send more.
-    case body(LaneCallID, [UInt8], isLast: Bool)
-    /// A call has ended early: the peer has cancelled it, or its deadline has passed.
-    case cancelled(LaneCallID, LaneStatus)
-    /// The peer has restarted, and does not know this call. It may have been carried out.
-    case forgotten(LaneCallID)
-    /// The peer refuses the rest of the body that this node sends. The call continues.
-    case stopped(LaneCallID, LaneStatus)
-    /// There is room for a body again after `LaneSendError.full`.
-    case writable(LaneCallID)
-    /// A connection has ended. The lane continues, and asks for a new connection when it needs one.
-    case ended(LaneConnectionID, LaneEnd)
-}
-
-/// A call by the peer (docs/lane-protocol.md §8).
-package struct LaneCall: Equatable, Sendable {
-    package let number: UInt64
-    package let method: String
-    /// The body; if `isStreamed`, its first bytes.
-    package let body: [UInt8]
-    /// Whether more of the body follows.
-    package let isStreamed: Bool
-    /// How long the caller waits, from the moment of the call; `nil` without a limit.
-    package let budget: Duration?
-}
-
-/// The peer's reply to a call (docs/lane-protocol.md §8).
-package struct LaneReply: Equatable, Sendable {
-    package let number: UInt64
-    package let status: LaneStatus
-    /// The body, or its first bytes if `isStreamed`; a text for people unless the status is `ok`.
-    package let body: [UInt8]
-    /// Whether more of the body follows.
-    package let isStreamed: Bool
-}
-
-/// Identifies a call on a lane (docs/lane-protocol.md §8).
-package enum LaneCallID: Hashable, Sendable {
-    /// A call by this node, with its number.
-    case ours(UInt64)
-    /// A call by the peer, with its number.
-    case theirs(UInt64)
-
-    /// Set on the wire if the receiver of the frame has made the call.
-    private static let receiverBit: UInt64 = 1 << 63
-
-    /// Reads the `exchange` field of a frame from the peer.
-    init(received word: UInt64) {
-        let number = word & ~Self.receiverBit
-        self = word == number ? .theirs(number) : .ours(number)
-    }
-
-    /// The `exchange` field of a frame to the peer.
-    var word: UInt64 {
-        switch self {
-        case .ours(let number): number
-        case .theirs(let number): number | Self.receiverBit
         }
     }
 }

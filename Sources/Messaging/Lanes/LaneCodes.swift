@@ -44,11 +44,23 @@ package struct LaneCode: RawRepresentable, Error, Hashable, Sendable {
     package static let off = LaneCode(rawValue: 37)
     /// The dialer's window is out of range.
     package static let grants = LaneCode(rawValue: 38)
+    /// The node takes no detour with this dialer.
+    package static let noDetour: LaneCode = LaneCode(rawValue: 39)
+
+    // MARK: Further reasons of a relay
+
+    /// The node relays no lanes.
+    package static let noRelay: LaneCode = LaneCode(rawValue: 40)
+    /// The hello is not for a living member with lanes.
+    package static let notAMember: LaneCode = LaneCode(rawValue: 41)
+    /// The hello names other members as its relay and as its receiver.
+    package static let secondHop: LaneCode = LaneCode(rawValue: 42)
 
     private static let reasons: [UInt16: String] = [
         0: "going-away", 1: "idle", 2: "superseded", 3: "key-changed", 4: "malformed", 5: "gap",
         6: "excess", 7: "seal", 8: "silent", 32: "version", 33: "wrong-name", 34: "key",
-        35: "crossed", 36: "busy", 37: "off", 38: "grants",
+        35: "crossed", 36: "busy", 37: "off", 38: "grants", 39: "no-detour", 40: "no-relay",
+        41: "not-a-member", 42: "second-hop",
     ]
 
     /// Whether this version knows the code.

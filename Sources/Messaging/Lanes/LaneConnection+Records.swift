@@ -122,12 +122,15 @@ extension LaneConnection {
         switch type {
         case .close:
             end(.closedByPeer(LaneCode(rawValue: content.bigEndian())), &lane, at: now)
-        case .acknowledgement: try lane.receive(acknowledgement: content.bigEndian())
+        case .acknowledgement: try lane.receive(acknowledgement: content.bigEndian(), at: now)
         case .credit:
             let call = LaneCallID(received: content.bigEndian())
             try lane.receive(credit: content.bigEndian(at: 8), for: call)
         case .topic: try lane.receive(topic: content)
         case .ping: pongDue = content.bigEndian() as UInt64
+        case .pong:
+            meter.received(pong: content.bigEndian(), at: now)
+            (lane.roundTrip, lane.replacements) = (meter.estimate, 0)
         default: break
         }
     }
@@ -160,6 +163,7 @@ extension LaneConnection {
     /// Notes that the socket has taken `count` bytes.
     package mutating func sent(_ count: Int, at now: Instant) {
         output.removeFirst(count)
+        sentBytes += count
         lastWrite = now
         if phase == .closing, output.count == 0 { since = now }
     }
@@ -168,27 +172,37 @@ extension LaneConnection {
     private mutating func writeRecord(from lane: inout Lane, at now: Instant) -> Bool {
         let credits = min(lane.creditsDue.count, LaneLimits.creditsPerRecord)
         var controlBytes = credits * Self.creditFrameBytes
-        if isPingDue { controlBytes += Self.controlFrameBytes }
+        var pings: Bool = isPingDue || isProbeDue
+        if pings { controlBytes += Self.controlFrameBytes }
         if pongDue != nil { controlBytes += Self.controlFrameBytes }
-        // Room for an acknowledgement remains.
-        let room = LaneLimits.recordBytes - controlBytes - Self.controlFrameBytes
-        let numbered = lane.outgoing.plan(room: room, window: lane.peerGrants)
+        // Room for an acknowledgement and a ping remains.
+        let room = LaneLimits.recordBytes - controlBytes - (pings ? 1 : 2) * Self.controlFrameBytes
+        let isHeldBack: Bool = lane.stall == .nothingArrives
+        let numbered = lane.outgoing.plan(room: isHeldBack ? 0 : room, window: lane.peerGrants)
         let isEmpty = controlBytes + numbered.bytes == 0
         let acknowledges =
             lane.incoming.owesAcknowledgement && (!isEmpty || lane.isAcknowledgementDue(at: now))
         guard !isEmpty || acknowledges else { return false }
         if acknowledges { controlBytes += Self.controlFrameBytes }
+        if !pings, numbered.frames + credits > 0, meter.wantsPing(at: now) {
+            pings = true
+            controlBytes += Self.controlFrameBytes
+        }
 
         if output.count == 0 { lastWrite = now }
-        if numbered.frames > 0 { lane.lastActivity = now }
+        if numbered.frames > 0 {
+            lane.lastActivity = now
+            detector.wroteFrames(at: now)
+        }
         var control: [UInt8] = []
         control.reserveCapacity(controlBytes)
         if acknowledges { control.append(.acknowledgement, lane.acknowledge()) }
         if let token = pongDue.take() { control.append(.pong, token) }
-        if isPingDue {
-            control.append(.ping, 0)
-            isPingDue = false
-            pingedAt = now
+        if pings {
+            let bytes: Int = lane.outgoing.inFlightBytes + numbered.bytes
+            control.append(.ping, meter.beginPing(behind: bytes, at: now))
+            if isPingDue { pingedAt = now }
+            (isPingDue, isProbeDue) = (false, false)
         }
         for call in lane.creditsDue.prefix(credits) {
             lane[call]?.receiving.isCreditDue = false

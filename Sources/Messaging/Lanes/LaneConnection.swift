@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
-import Wire
+package import Wire
 
 /// The state machine of one connection of a lane, without its socket (docs/lane-protocol.md §2 to
 /// §6).
@@ -27,6 +27,8 @@ package struct LaneConnection: ~Copyable, Sendable {
 
     /// How long a closing connection waits until the peer closes its side.
     private static let linger = Duration.seconds(1)
+    /// The time between two pongs that tell the peer that a record is arriving slowly.
+    private static let heartbeat: Duration = .milliseconds(200)
 
     package let id: LaneConnectionID
     let settings: LaneSettings
@@ -53,30 +55,36 @@ package struct LaneConnection: ~Copyable, Sendable {
     var pingedAt: Instant?
     /// The token of a ping that has no pong yet.
     var pongDue: UInt64?
+    /// Whether `detector` has asked for a ping.
+    var isProbeDue: Bool = false
+    var detector: StallDetector
+    var meter: RoundTripMeter
+    /// Bytes that the socket has taken.
+    package internal(set) var sentBytes: Int = 0
 
     /// Creates a connection that this node dials.
     ///
     /// `id` must be new for the lane, and `random` 32 new bytes of the system's generator.
     package init(
         dialling lane: inout Lane,
+        through relay: MemberName? = nil,
         as id: LaneConnectionID,
         random: [UInt8],
         framing: LaneFraming,
         at now: Instant
     ) {
         precondition(random.count == LaneHello.randomBytes, "\(random.count) random bytes")
-        let hello = lane.hello(as: .dialer, random: random, key: framing.primaryKey)
+        let hello = lane.hello(as: .dialer, random: random, key: framing.primaryKey, through: relay)
         self.init(id, .dialling(hello), framing, lane.settings, at: now)
         decoder = framing.answerDecoder()
         output.append(framing.request(LaneHandshake.hello(hello).encoded()))
-        lane.dialling = id
-        lane.isDialAsked = false
+        lane.dialer.began(id, isRelayed: relay != nil, at: now)
     }
 
     /// Creates a connection that a peer has dialled with the hello in `request`.
     ///
     /// `id` must be new for the lane, and `random` 32 new bytes of the system's generator. Throws
-    /// the reason to refuse the peer, for `refusal(of:_:_:framing:)`.
+    /// the reason to refuse the peer, for `LaneFraming.refusal(of:_:_:)`.
     package init(
         answering request: [UInt8],
         for lane: inout Lane,
@@ -90,14 +98,20 @@ package struct LaneConnection: ~Copyable, Sendable {
             throw .malformed
         }
         if let code = lane.refusal(of: hello) { throw code }
-        let own = lane.hello(as: .acceptor, random: random, key: hello.key, answering: hello)
+        let own = lane.hello(
+            as: .acceptor,
+            random: random,
+            key: hello.key,
+            through: hello.relay,
+            answering: hello
+        )
         let answer = LaneHandshake.hello(own).encoded()
         let cipher = try framing.cipher(
             for: .acceptor,
             dialer: (hello, request),
             acceptor: (own, answer)
         )
-        let hellos = LaneHellos(peers: hello, own: own)
+        let hellos = LaneHellos(peers: hello, own: own, dialsBefore: lane.dialer.successes)
         self.init(id, .confirming(hellos), framing, lane.settings, at: now)
         self.cipher = cipher
         output.append(framing.reply(answer))
@@ -117,20 +131,8 @@ package struct LaneConnection: ~Copyable, Sendable {
         since = now
         lastReceived = now
         lastWrite = now
-    }
-
-    /// Returns the answer that refuses the hello in `request`, with a reason for programs and a
-    /// text for people.
-    package static func refusal(
-        of request: [UInt8],
-        _ code: LaneCode,
-        _ words: String,
-        framing: LaneFraming
-    ) -> [UInt8] {
-        var echo = [UInt8](repeating: 0, count: LaneHello.randomBytes)
-        if case .hello(let hello) = try? LaneHandshake(request) { echo = hello.random }
-        let refusal = LaneRefusal(code: code, echo: echo, words: words)
-        return framing.reply(LaneHandshake.refusal(refusal).encoded())
+        detector = StallDetector(at: now)
+        meter = RoundTripMeter(first: .zero, at: now)
     }
 
     package var isOpen: Bool { phase == .open }
@@ -153,6 +155,12 @@ package struct LaneConnection: ~Copyable, Sendable {
         lastReceived = now
         isPingDue = false
         pingedAt = nil
+        detector.received(at: now)
+        meter.received(bytes: bytes.count)
+        if lane.stall != nil, lane.current == id {
+            lane.stall = nil
+            lane.dialer.peerHasAnswered()
+        }
         do throws(LaneFault) {
             switch phase {
             case .dialling(let hello): try receiveAnswer(bytes, to: hello, for: &lane, at: now)
@@ -162,6 +170,8 @@ package struct LaneConnection: ~Copyable, Sendable {
         } catch {
             end(.fault(error), &lane, at: now)
         }
+        // The peer's own ping may wait behind megabytes, so a slow link would look dead to it.
+        if pongDue == nil, !input.isEmpty, lastWrite + Self.heartbeat <= now { pongDue = 0 }
         return lane.takeEvents()
     }
 
@@ -220,8 +230,12 @@ package struct LaneConnection: ~Copyable, Sendable {
             guard hello.name == lane.peer, hello.peer == lane.name else {
                 return end(.refused(.wrongName), &lane, at: now)
             }
-            // The peer may have dialled meanwhile, and the lane uses that connection.
-            guard lane.dialling == id else { return end(.closed(.superseded), &lane, at: now) }
+            // An earlier release does not see the relay, and would take the detour for a link.
+            guard hello.relay == own.relay else { return end(.refused(.noDetour), &lane, at: now) }
+            // Another connection may have opened meanwhile.
+            guard lane.dialer.isDialling(id) else {
+                return end(.closed(.superseded), &lane, at: now)
+            }
             do throws(LaneCode) {
                 cipher = try framing.cipher(
                     for: .dialer,
@@ -231,7 +245,8 @@ package struct LaneConnection: ~Copyable, Sendable {
             } catch {
                 return end(.closed(error), &lane, at: now)
             }
-            try open(LaneHellos(peers: hello, own: own), for: &lane, at: now)
+            let hellos = LaneHellos(peers: hello, own: own, dialsBefore: lane.dialer.successes)
+            try open(hellos, for: &lane, at: now)
         }
     }
 
@@ -244,18 +259,21 @@ package struct LaneConnection: ~Copyable, Sendable {
         phase = .open
         since = now
         let isAdopted = try lane.adopt(id, hellos, at: now)
-        if !isAdopted { end(.closed(.superseded), &lane, at: now) }
+        guard isAdopted else { return end(.closed(.superseded), &lane, at: now) }
+        meter = RoundTripMeter(first: now - lastWrite, at: now)
+        lane.roundTrip = meter.estimate
     }
 
     // MARK: Time
 
-    /// When to call `advance(to:for:)` next.
+    /// When to call `advance(to:for:unconfirmed:)` next.
     package func nextDeadline(with lane: borrowing Lane) -> Instant? {
         let stall = output.count > 0 ? lastWrite + settings.writeStall : .distantFuture
         switch phase {
+        case .dialling where !lane.dialer.isDialling(id): return since
         case .dialling, .confirming: return since + settings.openingTime
         case .open:
-            var deadline = stall
+            var deadline = min(stall, detector.nextDeadline(hasWork: lane.waitsForPeer))
             if !isPingDue {
                 deadline = min(deadline, (pingedAt ?? lastReceived) + settings.keepAlive)
             }
@@ -272,13 +290,20 @@ package struct LaneConnection: ~Copyable, Sendable {
     }
 
     /// Does what is due; `fill(from:at:)` follows.
-    package mutating func advance(to now: Instant, for lane: inout Lane) -> [LaneEvent] {
+    ///
+    /// `unconfirmed` is the number of sent bytes that the peer's system lacks, if that is known.
+    package mutating func advance(to now: Instant, for lane: inout Lane, unconfirmed: Int? = nil)
+        -> [LaneEvent]
+    {
         switch phase {
+        case .dialling where !lane.dialer.isDialling(id): end(.closed(.superseded), &lane, at: now)
         case .dialling, .confirming:
             if since + settings.openingTime <= now { end(.openingTimedOut, &lane, at: now) }
-        case .open: advanceOpen(&lane, at: now)
+        case .open:
+            advanceOpen(&lane, at: now)
+            if isOpen { detectStall(of: &lane, unconfirmed: unconfirmed, at: now) }
         case .closing:
-            if isStalled(at: now) || since + Self.linger <= now { phase = .closed }
+            if isBlocked(at: now) || since + Self.linger <= now { phase = .closed }
         case .closed: break
         }
         return lane.takeEvents()
@@ -287,7 +312,7 @@ package struct LaneConnection: ~Copyable, Sendable {
     private mutating func advanceOpen(_ lane: inout Lane, at now: Instant) {
         if lane.current != id {
             end(.closed(.superseded), &lane, at: now)
-        } else if isStalled(at: now) {
+        } else if isBlocked(at: now) {
             end(.silent, &lane, at: now)
         } else if lane.isIdle, !lane.isKept, lane.lastActivity + settings.idle <= now {
             end(.closed(.idle), &lane, at: now)
@@ -302,8 +327,22 @@ package struct LaneConnection: ~Copyable, Sendable {
         }
     }
 
+    private mutating func detectStall(of lane: inout Lane, unconfirmed: Int?, at now: Instant) {
+        guard detector.nextDeadline(hasWork: lane.waitsForPeer) <= now else { return }
+        let action: StallDetector.Action? = detector.advance(
+            to: now,
+            .init(queued: sentBytes + output.count, confirmed: unconfirmed.map { sentBytes - $0 }),
+            roundTrip: lane.roundTrip,
+            replacements: lane.replacements
+        )
+        if action == .ping { isProbeDue = true }
+        guard case .report(let stall) = action else { return }
+        lane.stall = stall
+        lane.dialer.endPause(at: now)
+    }
+
     /// Whether the peer takes nothing of what is written.
-    private func isStalled(at now: Instant) -> Bool {
+    private func isBlocked(at now: Instant) -> Bool {
         output.count > 0 && lastWrite + settings.writeStall <= now
     }
 
@@ -324,8 +363,10 @@ package struct LaneConnection: ~Copyable, Sendable {
     /// Ends the connection, and tells the peer why if it can still read that.
     mutating func end(_ reason: LaneEnd, _ lane: inout Lane, at now: Instant) {
         guard phase != .closing, phase != .closed else { return }
-        if lane.isKept, phase == .open, now - since >= settings.redialAtMost { lane.failures = 0 }
-        if phase == .open, let code = reason.code, !isStalled(at: now) {
+        if lane.isKept, phase == .open, now - since >= settings.redialAtMost {
+            lane.dialer.failures = 0
+        }
+        if phase == .open, let code = reason.code, !isBlocked(at: now) {
             appendClose(code)
             phase = .closing
         } else {
@@ -343,11 +384,4 @@ package struct LaneConnectionID: RawRepresentable, Hashable, Sendable {
     package let rawValue: UInt64
 
     package init(rawValue: UInt64) { self.rawValue = rawValue }
-}
-
-/// The two hellos of a connection.
-struct LaneHellos: Equatable, Sendable {
-    let peers: LaneHello
-    /// The hello of this node, by which the peer goes, even if the lane has changed since.
-    let own: LaneHello
 }

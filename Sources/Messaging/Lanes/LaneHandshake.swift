@@ -57,11 +57,13 @@ package struct LaneHello: Equatable, Sendable {
     static let randomBytes = 32
     /// More frames than any epoch can have, so that sums do not overflow.
     private static let greatestNumber = UInt64(1) << 62
+    /// The capability which says that the name of a relay follows the two other names.
+    private static let relayBit: UInt32 = 1
 
     package var side: LaneSide
     /// The versions that a dialer understands, or the one that an acceptor has chosen.
     var versions: ClosedRange<UInt8>
-    /// One bit for each optional feature; version 1 has none.
+    /// One bit for each optional feature, without `relayBit`.
     var capabilities: UInt32
     /// New random bytes for each connection.
     var random: [UInt8]
@@ -84,12 +86,22 @@ package struct LaneHello: Equatable, Sendable {
     package var name: MemberName
     /// The name of the expected receiver.
     package var peer: MemberName
+    /// The member that passes the connection on; `nil` for a direct one.
+    package var relay: MemberName?
+
+    /// Whether the hello asks `member` to pass it on; throws if that must be refused.
+    package func asksToRelay(at member: MemberName) throws(LaneCode) -> Bool {
+        guard let relay else { return false }
+        guard side == .dialer, relay != name, relay != peer, name != peer else { throw .malformed }
+        guard member == relay || member == peer else { throw .secondHop }
+        return member == relay
+    }
 }
 
 extension LaneHello {
     fileprivate func encoded() -> [UInt8] {
         var bytes = [side.rawValue, versions.lowerBound, versions.upperBound, 0]
-        bytes.append(bigEndian: capabilities)
+        bytes.append(bigEndian: capabilities & ~Self.relayBit | (relay == nil ? 0 : Self.relayBit))
         bytes += random + echo
         for number in [
             key, epoch.high, epoch.low, peerEpoch.high, peerEpoch.low, received, accepted, first,
@@ -102,7 +114,7 @@ extension LaneHello {
         ] {
             bytes.append(bigEndian: UInt32(truncatingIfNeeded: number))
         }
-        for name in [name, peer] {
+        for case let name? in [name, peer, relay] {
             let utf8 = name.text.utf8.prefix(LaneLimits.nameBytes)
             bytes.append(UInt8(utf8.count))
             bytes += utf8
@@ -136,10 +148,21 @@ extension LaneHello {
             name: try reader.name(),
             peer: try reader.name()
         )
+        if capabilities & Self.relayBit != 0 { relay = try reader.name() }
+        capabilities &= ~Self.relayBit
         guard epoch != .none, accepted <= received, received < Self.greatestNumber,
             (1...Self.greatestNumber).contains(first)
         else { throw .openingMalformed(at: reader.rest.startIndex) }
     }
+}
+
+/// The two hellos of a connection.
+struct LaneHellos: Equatable, Sendable {
+    let peers: LaneHello
+    /// The hello of this node, by which the peer goes, even if the lane has changed since.
+    let own: LaneHello
+    /// `LaneDialer.successes` when both hellos were known.
+    let dialsBefore: Int
 }
 
 /// Reads the fields of a handshake message.
@@ -214,10 +237,19 @@ package struct LaneFraming: Sendable {
     }
 
     /// Returns the bytes of a dialer's hello.
-    func request(_ hello: [UInt8]) -> [UInt8] { encoder.request(.lane(hello)) }
+    package func request(_ hello: [UInt8]) -> [UInt8] { encoder.request(.lane(hello)) }
 
     /// Returns the bytes of an acceptor's answer.
     func reply(_ answer: [UInt8]) -> [UInt8] { encoder.reply(.lane(answer)) }
+
+    /// Returns the answer that refuses the hello in `request`, with a reason for programs and a
+    /// text for people.
+    package func refusal(of request: [UInt8], _ code: LaneCode, _ words: String) -> [UInt8] {
+        var echo = [UInt8](repeating: 0, count: LaneHello.randomBytes)
+        if case .hello(let hello) = try? LaneHandshake(request) { echo = hello.random }
+        let refusal = LaneRefusal(code: code, echo: echo, words: words)
+        return reply(LaneHandshake.refusal(refusal).encoded())
+    }
 
     /// Returns a decoder for the acceptor's answer.
     func answerDecoder() -> StreamDecoder {

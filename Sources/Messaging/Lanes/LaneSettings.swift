@@ -55,7 +55,7 @@ package struct LaneWindow: Equatable, Sendable {
     package var calls = 1_024
     /// Streamed bodies that have not ended, of calls and of replies together.
     package var bodies = 64
-    /// Bytes of one streamed body that the application has not consumed.
+    /// Bytes of one streamed body that the application has not consumed, at its start.
     package var bodyWindowBytes = 256 << 10
 
     /// Whether the window lies between `LaneLimits.least` and `LaneLimits.most`.
@@ -84,6 +84,10 @@ package struct LaneSettings: Equatable, Sendable {
     package var queueFrames = 16_384
     /// Bytes of streamed bodies among `queueBytes`; more would delay the messages behind them.
     package var queuedBodyBytes = 1 << 20
+    /// Bytes to which `queuedBodyBytes`, and the window of each received body, can grow.
+    ///
+    /// More would gain nothing while Linux limits the send buffer of a socket to 4 MiB.
+    package var grownBytes: Int = 6 << 20
     /// Bytes that a connection prepares before the socket takes them.
     package var outputBytes = 256 << 10
     /// The time from the dial, or from the peer's hello, until the connection is open.

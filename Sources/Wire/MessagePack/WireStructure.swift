@@ -26,11 +26,11 @@ extension WireStructure {
     }
 }
 
-/// Every field name of protocol §4, and the two that pingd adds (§11.6).
+/// Every field name of protocol §4, and those that pingd adds (§11.6, lane protocol §3).
 enum FieldKey: CaseIterable {
     case address, algorithm, buffer, error, from, incarnation, isJoin, metadata, name, nodes, node
     case payload, port, sequenceNumber, sourceAddress, sourceNode, sourcePort, state, target
-    case userMessageLength, userStateLength, versions, wantsNack, isRefused, wantsStream
+    case userMessageLength, userStateLength, versions, wantsNack, isRefused, wantsStream, wantsLane
 
     /// The name on the wire.
     var text: StaticString {
@@ -60,6 +60,7 @@ enum FieldKey: CaseIterable {
         case .wantsNack: "Nack"
         case .isRefused: "Refused"
         case .wantsStream: "Stream"
+        case .wantsLane: "WantsLane"
         }
     }
 

@@ -8,6 +8,8 @@ package struct Ping: Hashable, Sendable {
     /// The receiver of the ack; without address and port: the packet's source.
     package var source: Endpoint
     package var sourceNode: MemberName
+    /// Whether the receiver is asked to dial a lane to `sourceNode`; only pingd knows the field.
+    package var wantsLane: Bool = false
 
     package init(
         sequenceNumber: SequenceNumber,
@@ -93,6 +95,7 @@ extension Ping: WireStructure {
         case .sourceAddress: source.address = try reader.address()
         case .sourcePort: source.port = try reader.unsigned()
         case .sourceNode: sourceNode = try reader.name()
+        case .wantsLane: wantsLane = try reader.bool()
         default: try reader.skip()
         }
     }
@@ -100,10 +103,12 @@ extension Ping: WireStructure {
     func write(to writer: inout MessagePackWriter) { write(to: &writer, furtherFields: 0) }
 
     private func write(to writer: inout MessagePackWriter, furtherFields: Int) {
-        writer.map(2 + source.writtenFields + (sourceNode.isEmpty ? 0 : 1) + furtherFields)
+        let optional: Int = (sourceNode.isEmpty ? 0 : 1) + (wantsLane ? 1 : 0)
+        writer.map(2 + source.writtenFields + optional + furtherFields)
         writer.field(.node, node)
         writer.field(.sequenceNumber, sequenceNumber.rawValue)
         writer.source(source, sourceNode)
+        if wantsLane { writer.field(.wantsLane, true) }
     }
 
     /// The type byte and the body (protocol §4).

@@ -255,7 +255,7 @@ struct EventTable {
         case "receipt":
             guard let receipt = try? decoder.decode(ReceiptBody.self, from: data) else { break }
             let why = receipt.result.error.map { ": \($0)" } ?? ""
-            let detail = "\(receipt.id) \(receipt.result.status) (\(receipt.result.via))\(why)"
+            let detail = "\(receipt.id) \(receipt.result.status) (\(receipt.result.route))\(why)"
             return (receipt.at, receipt.result.to, detail)
         case "service-update":
             guard let event = try? decoder.decode(ServiceEventBody.self, from: data) else { break }

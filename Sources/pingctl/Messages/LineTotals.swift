@@ -23,6 +23,8 @@ struct LineTotals: APIBody {
     var failed: Int = 0
     var pending: Int = 0
     var results: [RecipientResultBody] = []
+    /// The recipients that got copies through a third member, each with the latest one.
+    var detours: [DetourBody]?
     /// Messages that an earlier run has sent under the same idempotency key.
     var replayed: Int?
     /// Copies of such messages that wait no more, and whose result the node has forgotten.
@@ -40,6 +42,12 @@ struct LineTotals: APIBody {
         delivered &+= body.delivered
         failed &+= body.failed
         pending &+= body.pending
+        if let latest = body.detours {
+            let names: Set<String> = Set(latest.map(\.to))
+            detours = ((detours ?? []).filter { !names.contains($0.to) } + latest).suffix(
+                Self.resultLimit
+            )
+        }
         if let id = body.id {
             var batches: [Batch] = self.batches.take() ?? []
             if batches.count == Self.resultLimit { batches.removeFirst() }
@@ -76,6 +84,9 @@ struct LineTotals: APIBody {
                 ["MESSAGES", "SENT", "DELIVERED", "FAILED", "PENDING"],
                 [[messages, sent, delivered, failed, pending].map { "\($0)" }]
             ) + batchTable(for: console)
+        }
+        for route in detours ?? [] {
+            console.complain("\(route.to) was reached through \(route.detour)")
         }
         if let replayed {
             console.complain(

@@ -319,7 +319,7 @@ enum DeliveryTable {
             results.map { result in
                 [
                     "\(result.to)", Table.Cell(result.status, colour: colour(of: result.status)),
-                    "\(result.via)", "\(result.bytes)", "\(result.ms)",
+                    "\(result.route)", "\(result.bytes)", "\(result.ms)",
                     "\(result.explanation ?? "")",
                 ]
             }
@@ -328,6 +328,9 @@ enum DeliveryTable {
 }
 
 extension RecipientResultBody {
+    /// How the copy has travelled, with the third member of a detour.
+    var route: String { detour.map { "\(via) through \($0)" } ?? via }
+
     /// Why the copy has failed, or what holds it up in the outbox.
     var explanation: String? {
         guard let reason, reason != OutboxReason.sending.rawValue else { return error }

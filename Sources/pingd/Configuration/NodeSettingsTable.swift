@@ -133,6 +133,14 @@ enum ProtocolSettings: SettingGroup {
                 "Do not keep lanes (persistent connections) to other pingd nodes; use a new "
                     + "connection for each message."
             ),
+        Setting("detours", \.node.detours, .choice("when"))
+            .help(
+                "When a member that this node cannot connect to is asked to dial, or reached "
+                    + "through a third member: auto (if the two have had a direct lane since both "
+                    + "started), always or never. (default: auto)"
+            ),
+        Setting("no-lane-relay", \.node.relaysLanes, .off)
+            .help("Refuse to be the third member in the detours of other members."),
     ]
 }
 

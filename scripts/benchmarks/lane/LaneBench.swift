@@ -109,7 +109,8 @@ struct LaneBench: ~Copyable {
             for event in events {
                 switch event {
                 case .message(let receipt, _, _): b.accept(through: receipt)
-                case .body(let exchange, let bytes, _): b.consume(bytes.count, of: exchange)
+                case .body(let exchange, let bytes, _):
+                    b.consume(bytes.count, of: exchange, at: .origin)
                 default: break
                 }
             }

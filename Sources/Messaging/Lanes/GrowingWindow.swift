@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+
+/// Sizes a window at twice the bytes that pass in one round trip (docs/lane-protocol.md §8).
+///
+/// While the window is what limits a transfer, it doubles in each round trip. Once the link or the
+/// reader does, the data of one further round trip waits, and other calls wait no longer than that.
+struct GrowingWindow: Equatable, Sendable {
+    /// With a shorter round trip the first window fills the link, and bursts would pass for a rate.
+    private static let shortestRoundTrip: Duration = .milliseconds(1)
+
+    /// The bytes that the link needs under way; 0 until some have passed.
+    private(set) var size: Int = 0
+    private var periodStart: Instant = .origin
+    private var periodBytes: Int = 0
+
+    mutating func notePassed(_ bytes: Int, roundTrip: Duration, at now: Instant) {
+        guard roundTrip >= Self.shortestRoundTrip else { return size = 0 }
+        if periodStart + roundTrip <= now {
+            // Shrinks slowly, so that one late period does not empty the link.
+            size = max(size - size / 8, 2 * periodBytes)
+            (periodStart, periodBytes) = (now, 0)
+        }
+        periodBytes += bytes
+        size = max(size, 2 * periodBytes)
+    }
+}
+
+/// The memory that the lanes of a node may borrow for windows beyond their first size.
+package struct BodyBudget: Equatable, Sendable {
+    /// Bytes for all peers.
+    package static let totalBytes: Int = 64 << 20
+    /// Bytes for one peer.
+    package static let shareBytes: Int = 16 << 20
+
+    package private(set) var lentBytes: Int = 0
+
+    package init() {}
+
+    /// Changes a peer's loan to `bytes`, and returns how many more bytes the peer may borrow.
+    package mutating func change(_ loan: inout Int, to bytes: Int) -> Int {
+        lentBytes += bytes - loan
+        loan = bytes
+        // Half of the rest stays for peers that come later.
+        return max(0, min(Self.shareBytes - bytes, (Self.totalBytes - lentBytes - bytes) / 2))
+    }
+}
