@@ -131,6 +131,7 @@ final class NodeServices: Sendable {
             methods[method.rawValue] =
                 switch method {
                 case .deliver: method.answered(by: durables.answer)
+                case .deliverNext: method.answered(by: durables.answerNext)
                 case .event: method.answered(by: parts.feed.receiveEvents)
                 case .query: method.answered(by: eventsAndQueries.responder.answer)
                 case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }

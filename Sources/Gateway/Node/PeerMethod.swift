@@ -8,6 +8,7 @@ import Memberlist
 /// the numbers of messages. So a method `pingd.*` is closed to clients without a permission here.
 enum PeerMethod: String, CaseIterable {
     case deliver = "pingd.deliver"
+    case deliverNext = "pingd.deliver-next"
     case event = "pingd.event"
     case query = "pingd.query"
     case proxy = "pingd.proxy"
@@ -32,7 +33,8 @@ enum PeerMethod: String, CaseIterable {
 
     var rules: Rules {
         switch self {
-        case .deliver, .event: Rules(bodyLimit: OutboxBatch.byteLimit, replyLimit: 1_024)
+        case .deliver, .deliverNext, .event:
+            Rules(bodyLimit: OutboxBatch.byteLimit, replyLimit: 1_024)
         // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
         case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)
         // Both bodies are streamed, so their length has no limit.

@@ -191,7 +191,7 @@ final class Outbox: Sendable {
 
     /// Cancels the messages that wait for a member now, and returns how many they were.
     ///
-    /// A batch that is on its way may arrive all the same.
+    /// Batches that are on their way may arrive all the same.
     func cancel(for recipient: String) async throws(Problem) -> Amount {
         let end = journal.statistics.outboxNext
         var total = Amount.zero

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Journal
 import Messaging
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
@@ -37,9 +38,15 @@ struct OutboxBatch: Equatable, Sendable {
         self.entries = entries
     }
 
-    /// Reads a batch; `nil` for malformed bytes.
-    init?(_ bytes: [UInt8]) {
-        var rest = bytes[...]
+    /// - `messages`: at least one, all of one identity.
+    init(of messages: [OutboxMessage]) {
+        identity = messages[0].identity
+        entries = messages.map { Entry(number: $0.number, payload: $0.payload, topic: $0.topic) }
+    }
+
+    /// Reads a batch that begins at `offset`; `nil` for malformed bytes.
+    init?(_ bytes: [UInt8], from offset: Int = 0) {
+        var rest = bytes.dropFirst(offset)
         guard let identity = Self.take(8, from: &rest) else { return nil }
         var entries: [Entry] = []
         while !rest.isEmpty {
@@ -87,6 +94,52 @@ struct OutboxBatch: Equatable, Sendable {
         withUnsafeBytes(of: number.bigEndian) {
             bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0.suffix(count)))
         }
+    }
+}
+
+/// The end of a batch in its outbox, and the call that has carried the batch.
+struct BatchEnd: Equatable, Sendable {
+    let identity: UInt64
+    /// The number of the last message.
+    let number: UInt64
+    /// Random for a call of `pingd.deliver-next`; 0 for one of `pingd.deliver`.
+    ///
+    /// Without it, a batch could follow a repetition of its predecessor, or other messages that a
+    /// copy of the journal has sent under the same numbers. It would then arrive twice.
+    var token: UInt64 = 0
+}
+
+/// What precedes the batch in a `pingd.deliver-next` call (docs/lane-protocol.md §8).
+struct NextBatchHeader: Equatable, Sendable {
+    /// The length in bytes.
+    static let length: Int = 24
+    /// The error of a recipient that has stored nothing, because the batch is not the next one.
+    static let refusal: String = "out-of-order"
+
+    let previous: BatchEnd
+    /// The token of this call.
+    let token: UInt64
+
+    init(previous: BatchEnd, token: UInt64) { (self.previous, self.token) = (previous, token) }
+
+    /// Reads the header of a body, and the identity of its batch; `nil` for malformed bytes.
+    init?(_ body: [UInt8]) {
+        var rest = body[...]
+        guard let number = OutboxBatch.take(8, from: &rest),
+            let previous = OutboxBatch.take(8, from: &rest),
+            let token = OutboxBatch.take(8, from: &rest), token != 0,
+            let identity = OutboxBatch.take(8, from: &rest)
+        else { return nil }
+        let end = BatchEnd(identity: identity, number: number, token: previous)
+        self.init(previous: end, token: token)
+    }
+
+    var bytes: [UInt8] {
+        var bytes: [UInt8] = []
+        for field in [previous.number, previous.token, token] {
+            OutboxBatch.put(field, 8, to: &bytes)
+        }
+        return bytes
     }
 }
 

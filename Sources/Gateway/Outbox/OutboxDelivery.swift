@@ -11,8 +11,8 @@ import Synchronization
 
 /// Sends the messages of the journal's outbox to their recipients.
 ///
-/// A task for each recipient sends the oldest messages in one batch, and the next batch once that
-/// is confirmed. So messages arrive in order, and the recipient recognises repeated ones by their
+/// A task for each recipient sends the oldest messages in one batch. Once that is confirmed, a
+/// backlog follows in an `OutboxWindow`. The recipient recognises repeated messages by their
 /// numbers. A member without lanes confirms nothing and gets the messages one by one.
 final class OutboxDelivery: Sendable {
     /// The most messages in one call; each call costs three commits, whatever its size.
@@ -27,6 +27,8 @@ final class OutboxDelivery: Sendable {
     private static let promptTime: Duration = .seconds(5)
     private static let callTimeout: Duration = .seconds(30)
     private static let longestPause: Duration = .seconds(60)
+    /// How long a member without `pingd.deliver-next` gets no window; it may be upgraded.
+    private static let windowPause: Duration = .seconds(600)
 
     /// What is known of a recipient while it has messages.
     private struct Progress: Sendable {
@@ -40,12 +42,16 @@ final class OutboxDelivery: Sendable {
         var limit: Int = messagesPerCall
         /// How long to wait if the recipient's inbox takes no message of the next offer.
         var pause: Duration = offerPauses.lowerBound
+        /// The most batches in a window: 1 after a failure, and one more for each confirmed batch.
+        var depth: Int = OutboxWindow.depthLimit
     }
 
     private struct State: Sendable {
         /// The recipients that have messages, and are dead or have left.
         var absent: Set<String> = []
         var progress: [String: Progress] = [:]
+        /// Until when the recipients that lack `pingd.deliver-next` get no window.
+        var windowless: [String: Instant] = [:]
         var retries: UInt64 = 0
         /// Whether a recipient has had messages of this node that the journal does not know.
         var isOutdated: Bool = false
@@ -56,6 +62,7 @@ final class OutboxDelivery: Sendable {
     private let results: OutboxResults
     private let logger: Logger
     private let tasks: OutboxSender = OutboxSender()
+    private let budget: WindowBudget = WindowBudget()
     private let state: Mutex<State> = Mutex(State())
 
     init(_ journal: JournalStore, _ access: NodeAccess, _ results: OutboxResults, _ logger: Logger)
@@ -140,18 +147,26 @@ final class OutboxDelivery: Sendable {
             return progress.tried
         }
         let new = messages.filter { $0.number > tried }
+        let begun = MonotonicClock.now
         switch await offer(messages, to: name) {
-        case .success(let reply):
+        case .success(let bytes):
+            let (reply, time) = (OutboxReply(bytes), MonotonicClock.now - begun)
             change(name) { progress in
-                let limit = min(2 * progress.limit, Self.messagesPerCall)
+                progress.limit = min(2 * progress.limit, Self.messagesPerCall)
                 // An inbox that takes a small offer may still be full.
-                let reason = limit < Self.messagesPerCall ? progress.reason : .sending
-                progress = Progress(tried: progress.tried, reason: reason, limit: limit)
+                if progress.limit == Self.messagesPerCall { progress.reason = .sending }
+                progress.pause = Self.offerPauses.lowerBound
             }
-            try await deliver(
-                messages,
-                except: try await renewIdentity(of: new, name, OutboxReply(reply))
-            )
+            try await deliver(messages, except: try await renewIdentity(of: new, name, reply))
+            // Release 0.1.0 replies with no bytes, and passes unknown methods to its application.
+            guard let reply, reply.highest < messages[0].number,
+                Self.isFull(messages, at: OutboxBatch.payloadBytes),
+                state.withLock({ $0.windowless[name].map { $0 < begun } ?? true })
+            else { return }
+            let window = OutboxWindow(after: messages, confirmedIn: time, budget) { [self] in
+                await call(.deliverNext, of: name, body: $0)
+            }
+            try await slide(window, to: name)
         case .failure(.unknownMethod), .failure(.notCapable): try await sendOneByOne(messages)
         case .failure(let error):
             guard case .failed(let text) = error, let full = InboxFull(text) else {
@@ -165,31 +180,82 @@ final class OutboxDelivery: Sendable {
         }
     }
 
+    /// Whether a batch has reached a limit, so that more messages probably wait.
+    private static func isFull(_ messages: [OutboxMessage], at bytes: Int) -> Bool {
+        messages.count == messagesPerCall || OutboxWindow.size(of: messages).bytes >= bytes
+    }
+
+    /// Sends batches through a window, until no message is due or a call fails.
+    private func slide(_ window: OutboxWindow, to name: String) async throws(JournalError) {
+        var window = window
+        defer {
+            window.close()
+            change(name) { ($0.tried, $0.callBegun) = (max($0.tried, window.tried), nil) }
+        }
+        while true {
+            // Only a confirmation lets more messages go. A machine that was set back gets none, so
+            // its new messages do not count as tried, and `renewIdentity` still finds them.
+            try await fill(&window, for: name)
+            change(name) { $0.callBegun = window.oldestBegun }
+            guard let (messages, error) = await window.next() else { return }
+            change(name) { progress in
+                progress.callBegun = nil
+                progress.depth = error == nil ? min(progress.depth + 1, OutboxWindow.depthLimit) : 1
+                if error == nil { progress.reason = .sending }
+            }
+            if let error { return try await recover(from: error, of: messages, to: name) }
+            try await deliver(messages, except: [])
+        }
+    }
+
+    private func fill(_ window: inout OutboxWindow, for name: String) async throws(JournalError) {
+        let (limit, bytes) = (Self.messagesPerCall, OutboxWindow.payloadBytes)
+        while window.hasRoom(depth: change(name, { $0.depth })), access.roster.isPresent(name) {
+            let messages = try await journal.perform(
+                .due(for: name, after: window.end.number, limit: limit, payloadBytes: bytes)
+            )
+            guard window.send(messages), Self.isFull(messages, at: bytes) else { return }
+        }
+    }
+
+    /// Handles the failure that has closed a window; the next call is a `pingd.deliver`.
+    private func recover(from error: CallError, of messages: [OutboxMessage], to name: String)
+        async throws(JournalError)
+    {
+        if case .failed(let text) = error, let full = InboxFull(text) {
+            try await deliver(Array(messages.prefix(full.held)), except: [])
+            await waitForRoom(at: name, afterTaking: full.held)
+        } else if error == .unknownMethod {
+            state.withLock { [now = MonotonicClock.now] state in
+                state.windowless = state.windowless.filter { $0.value > now }
+                state.windowless[name] = now + Self.windowPause
+            }
+        } else if error != .busy, error != .failed(NextBatchHeader.refusal) {
+            await postpone(messages[0])
+        }
+    }
+
+    private func call(_ method: PeerMethod, of name: String, body: [UInt8]) async -> CallResult {
+        do throws(CallError) {
+            let timeout = Self.callTimeout
+            return .success(try await access.call(method, of: name, body: body, within: timeout))
+        } catch {
+            return .failure(error)
+        }
+    }
+
     /// Calls the member with a batch; a member that knows no topics gets it again without them.
     private func offer(_ messages: [OutboxMessage], to name: String) async -> CallResult {
-        var batch = OutboxBatch(
-            identity: messages[0].identity,
-            entries: messages.map {
-                OutboxBatch.Entry(number: $0.number, payload: $0.payload, topic: $0.topic)
-            }
-        )
+        var batch = OutboxBatch(of: messages)
         change(name) { $0.callBegun = MonotonicClock.now }
         defer { change(name) { $0.callBegun = nil } }
-        while true {
-            do throws(CallError) {
-                let (body, timeout) = (batch.bytes, Self.callTimeout)
-                return .success(
-                    try await access.call(.deliver, of: name, body: body, within: timeout)
-                )
-            } catch {
-                guard
-                    error == .failed(OutboxBatch.refusal)
-                        || error == .failed(OutboxBatch.firstRefusal),
-                    batch.entries.contains(where: { $0.topic != nil })
-                else { return .failure(error) }
-                for index in batch.entries.indices { batch.entries[index].topic = nil }
-            }
-        }
+        let result = await call(.deliver, of: name, body: batch.bytes)
+        guard case .failure(.failed(let text)) = result,
+            text == OutboxBatch.refusal || text == OutboxBatch.firstRefusal,
+            batch.entries.contains(where: { $0.topic != nil })
+        else { return result }
+        for index in batch.entries.indices { batch.entries[index].topic = nil }
+        return await call(.deliver, of: name, body: batch.bytes)
     }
 
     /// Fits the next offer to the room that a full inbox had, and pauses if it had none.

@@ -8,7 +8,9 @@ import Messaging
 import Reactor
 import Synchronization
 
-/// Answers `pingd.deliver`: puts the durable messages of other members into the inbox, each once.
+/// Puts the durable messages of other members into the inbox, each once.
+///
+/// It answers `pingd.deliver` and `pingd.deliver-next`.
 final class OutboxReceiver: Sendable {
     /// What the inbox has made of a batch.
     private struct Outcome {
@@ -29,6 +31,7 @@ final class OutboxReceiver: Sendable {
 
     private let feed: Feed
     private let node: any ClusterNode
+    private let queue: ReorderQueue = ReorderQueue()
     private let state: Mutex<State> = Mutex(State())
 
     init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
@@ -57,13 +60,42 @@ final class OutboxReceiver: Sendable {
     func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let batch = OutboxBatch(bytes) else { throw .failed(OutboxBatch.refusal) }
         let reply = OutboxReply(to: batch.identity, await outboxes(of: request.caller))
-        let outcome = try await store(batch, of: request.caller)
+        return try await accept(batch, of: request.caller, token: 0, reply)
+    }
+
+    /// Stores a batch directly after the one that its header names, or not at all.
+    func answerNext(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let header = NextBatchHeader(bytes) else { throw .failed(OutboxBatch.refusal) }
+        // The batch is read after the wait, so that a waiting call holds only the counted bytes.
+        try await queue.wait(for: header.previous, of: request.caller, bytes: bytes.count)
+        guard let batch = OutboxBatch(bytes, from: NextBatchHeader.length),
+            batch.entries[0].number > header.previous.number
+        else { throw .failed(OutboxBatch.refusal) }
+        let reply = OutboxReply(to: batch.identity, await outboxes(of: request.caller))
+        guard reply.highest == header.previous.number else {
+            throw .failed(NextBatchHeader.refusal)
+        }
+        return try await accept(batch, of: request.caller, token: header.token, reply)
+    }
+
+    /// Stores a batch, and releases the call that waits for it.
+    private func accept(
+        _ batch: OutboxBatch,
+        of sender: String,
+        token: UInt64,
+        _ reply: OutboxReply
+    ) async throws(CallError) -> [UInt8] {
+        var end: BatchEnd?
+        defer { queue.note(end, of: sender) }
+        let outcome = try await store(batch, of: sender)
         node.countDurable(received: outcome.new)
         let isWhole = outcome.held == batch.entries.count
         state.withLock { [backlog] in $0.refusal = isWhole ? nil : (MonotonicClock.now, backlog) }
         guard isWhole else {
             throw .failed(InboxFull(held: outcome.held, highest: reply.highest).text)
         }
+        let last = batch.entries[batch.entries.count - 1].number
+        end = BatchEnd(identity: batch.identity, number: last, token: token)
         return reply.bytes
     }
 

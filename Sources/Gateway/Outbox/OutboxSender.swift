@@ -19,8 +19,8 @@ final class OutboxSender: Sendable {
 
     /// Makes sure that `sendNext` is called for a member after this call has begun.
     ///
-    /// `sendNext` sends one batch, and returns whether it must be called again. A task that runs
-    /// already keeps its function, so always pass the same.
+    /// `sendNext` sends the next messages, and returns whether it must be called again. A task that
+    /// runs already keeps its function, so always pass the same.
     func wake(_ member: String, _ sendNext: @escaping @Sendable (String) async -> Bool) {
         run(.send(to: member)) { await sendNext(member) }
     }

@@ -42,8 +42,14 @@ extension JournalOperation {
     /// The answer is empty until the oldest message is due: a recipient that gets a younger message
     /// first takes the older one for a repetition. It ends after `limit` messages, with the message
     /// whose payload reaches `payloadBytes`, or before a message of another identity.
-    package static func due(for recipient: String, limit: Int, payloadBytes: Int) -> Self
-    where Answer == [OutboxMessage] {
+    ///
+    /// - `previous`: the number of the last message that is on its way; the answer begins after it.
+    package static func due(
+        for recipient: String,
+        after previous: UInt64 = 0,
+        limit: Int,
+        payloadBytes: Int
+    ) -> Self where Answer == [OutboxMessage] {
         .reading { journal throws(StorageFailure) in
             var messages: [OutboxMessage] = []
             var room = payloadBytes
@@ -52,9 +58,9 @@ extension JournalOperation {
             try journal.connection.scan(
                 """
                 SELECT number, attempts, due, ends, payload, message, topic FROM outbox
-                WHERE recipient = ? AND fate = 0 ORDER BY number
+                WHERE recipient = ? AND fate = 0 AND number > ? ORDER BY number
                 """,
-                [.name(recipient)]
+                [.name(recipient), .number(previous)]
             ) { row throws(StorageFailure) in
                 // Skips a message whose time is over; `expire` changes its status.
                 guard try row.integer(3) > journal.now else { return true }

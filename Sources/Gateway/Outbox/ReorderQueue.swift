@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Memberlist
+import Synchronization
+
+/// Holds each call of `pingd.deliver-next` until the batch before it is stored.
+final class ReorderQueue: Sendable {
+    /// How much may wait; a further call gets `busy`.
+    struct Limit: Sendable {
+        let calls: Int
+        let bytes: Int
+    }
+
+    /// The number of senders; above it all are forgotten, and begin again with `pingd.deliver`.
+    private static let senders: Int = 4_096
+    /// Ends the wait of a call that states no timeout.
+    private static let longestWait: Duration = .seconds(60)
+
+    private struct WaitingCall: Sendable {
+        let sender: String
+        let previous: BatchEnd
+        let bytes: Int
+    }
+
+    private struct State: Sendable {
+        /// The last batch of each sender, if it was stored whole.
+        var ends: [String: BatchEnd] = [:]
+        var calls: [UInt64: WaitingCall] = [:]
+        /// Tells each of `calls` whether its batch is the next one.
+        var waiters: WaiterTable<UInt64, Bool> = WaiterTable()
+        var lastKey: UInt64 = 0
+
+        /// Whether the batch before this call may still be stored.
+        func isEarly(_ call: WaitingCall) -> Bool {
+            guard let end = ends[call.sender], call.previous.token != 0 else { return false }
+            return end.identity == call.previous.identity && end.number < call.previous.number
+        }
+
+        /// Ends the wait of a call, unless it is early.
+        mutating func release(_ key: UInt64) {
+            guard let call = calls[key], !isEarly(call) else { return }
+            calls[key] = nil
+            waiters.finish(key, with: ends[call.sender] == call.previous)
+        }
+    }
+
+    private let senderLimit: Limit
+    private let nodeLimit: Limit
+    private let state: Mutex<State> = Mutex(State())
+
+    init(
+        senderLimit: Limit = Limit(calls: 32, bytes: 16 << 20),
+        nodeLimit: Limit = Limit(calls: 256, bytes: 64 << 20)
+    ) {
+        (self.senderLimit, self.nodeLimit) = (senderLimit, nodeLimit)
+    }
+
+    /// The number of calls that wait.
+    var count: Int { state.withLock { $0.calls.count } }
+
+    /// Returns when the sender's last stored batch is `previous`.
+    ///
+    /// - Throws: if that cannot happen any more, or the call cannot wait.
+    func wait(for previous: BatchEnd, of sender: String, bytes: Int) async throws(CallError) {
+        let call = WaitingCall(sender: sender, previous: previous, bytes: bytes)
+        let waiter: (UInt64, AsyncStream<Bool>)? = state.withLock { state in
+            guard !state.isEarly(call) || hasRoom(for: call, in: state) else { return nil }
+            state.lastKey += 1
+            let key = state.lastKey
+            state.calls[key] = call
+            defer { state.release(key) }
+            return (key, state.waiters.add(key))
+        }
+        guard let (key, results) = waiter else { throw .busy }
+        let isNext = await results.next(within: Self.longestWait)
+        state.withLock { state in
+            state.calls[key] = nil
+            state.waiters.remove(key)
+        }
+        guard isNext == true else { throw .failed(NextBatchHeader.refusal) }
+    }
+
+    /// Notes a sender's batch; `nil` if it was not stored whole, which fails the calls that wait.
+    func note(_ end: BatchEnd?, of sender: String) {
+        state.withLock { state in
+            if state.ends.count >= Self.senders, state.ends[sender] == nil { state.ends = [:] }
+            state.ends[sender] = end
+            for (key, call) in state.calls where call.sender == sender { state.release(key) }
+        }
+    }
+
+    private func hasRoom(for call: WaitingCall, in state: State) -> Bool {
+        func fits(_ calls: [WaitingCall], _ limit: Limit) -> Bool {
+            calls.count < limit.calls && calls.reduce(call.bytes) { $0 + $1.bytes } <= limit.bytes
+        }
+        let all = Array(state.calls.values)
+        return fits(all, nodeLimit) && fits(all.filter { $0.sender == call.sender }, senderLimit)
+    }
+}
