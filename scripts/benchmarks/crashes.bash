@@ -41,8 +41,18 @@ have_logged_death() {
     [[ -z $(grep --files-without-match "member dead.* name=$1\$" "${@:2}") ]]
 }
 
+# busy_cores SECONDS: how many cores all nodes together use in that time.
+busy_cores() {
+    local began=$EPOCHREALTIME before
+    before=$(all_ticks)
+    pause "$1"
+    awk -v from="$began" -v to="$EPOCHREALTIME" -v ticks=$(($(all_ticks) - before)) \
+        -v hertz="$(getconf CLK_TCK)" 'BEGIN { printf "%.3f\n", ticks / hertz / (to - from) }'
+}
+
 # Starts all nodes at once; prints the seconds until each has listed all as alive, or inf if that
-# takes too long. The kind unwatched is pingd without crash detection.
+# takes too long, and then the cores that they use.
+# The kind unwatched is pingd without crash detection.
 measure_forming() {
     local kind=$1 to_http=$cluster_to_http began size i
     [[ $kind != unwatched ]] || { local -x PINGD_NO_CRASH_DETECTION=true; kind=pingd; }
@@ -50,6 +60,8 @@ measure_forming() {
         began=$EPOCHREALTIME
         for ((i = 0; i < size; i++)); do run "$kind" "node$i" "$i" "$base"; done
         echo "of-$size $(python3 scripts/benchmarks/formed.py $((base + to_http)) "$size" "$began")"
+        pause "$settle_many"
+        echo "of-$size-cores $(busy_cores 10)"
         end_all_nodes
     done
 }

@@ -43,11 +43,51 @@ FAULTS = {"application": "application killed", "node": "node killed", "rolling":
           "hang": "node hangs", "cut": "network cut"}
 SHAPES: dict[str, str] = {"text": "to, text", "swapped": "text, to", "json": "to, json",
                           "key": "to, key, value"}
+LINK_FAULTS = {"forgotten": "connection forgotten", "cut": "link cut", "outward": "A to B dropped",
+               "backward": "B to A dropped", "dialling": "only B can dial",
+               "rejected": "link rejects", "relay": "link cut, third member killed"}
+DISTANCES = {"unlimited": "80 ms", "limited": "80 ms, 50 Mbit/s"}
+
+
+def link_rows(fault: str, title: str) -> Iterator[Row]:
+    for text, what, unit, most in [
+        ("longest time without traffic", "gap", "s", 3),
+        ("messages and calls that fail", "failed", "", 0),
+        ("proxied requests that fail", "requests-failed", "", None),
+        ("lost, repeated or reordered", "wrong", "", 0),
+        ("results that name a detour", "detoured", "", None),
+        ("repair until direct", "return", "s", None),
+    ]:
+        if (fault, what) != ("forgotten", "return"):
+            yield Row(f"{title}, {text}", "links", f"{fault}-{what}", unit, "direct", at_most=most)
+
+
+def distance_rows(link: str, title: str) -> Iterator[Row]:
+    for way in "download", "upload":
+        yield Row(f"{title}, {way}", "distance", f"{link}-{way}-rate", "MB/s", "straight",
+                  ratio_at_least=0.7)
+        yield Row("the same, in its first 2 s", "distance", f"{link}-{way}-start-rate", "MB/s",
+                  "straight")
+    for which in "median", "slowest":
+        yield Row(f"{title}, {which} request beside the download", "distance",
+                  f"{link}-beside-{which}", "round trips", "straight", at_most=3)
+    for kind, name in ("batches", "batches"), ("backlog", "durable backlog"):
+        for size, text in ("small", "24 B"), ("large", "10 kB"):
+            what = f"{link}-{kind}-{size}"
+            yield Row(f"{title}, {name}, {text} messages per second", "distance", f"{what}-rate",
+                      "")
+            yield Row("the same, payload (other: upload)", "distance", f"{what}-byte-rate", "MB/s",
+                      "straight", f"{link}-upload-rate")
+
+
 ROWS = [
     Row("kill -9 until all of 16 nodes know", "crash", "of-16", "s", "go", ratio_at_most=0.15),
     Row("kill -9 until all of 100 nodes know", "crash", "of-100", "s", "go", ratio_at_most=0.15),
-    Row("250 nodes start at once, until all know all", "forming", "of-250", "s", "unwatched"),
-    Row("500 nodes start at once, until all know all", "forming", "of-500", "s", "unwatched"),
+    *(row for size in (250, 500) for row in [
+        Row(f"{size} nodes start at once, until all know all", "forming", f"of-{size}", "s",
+            "unwatched", ratio_at_most=1.2),
+        Row(f"CPU of those {size} afterwards", "forming", f"of-{size}-cores", "cores", "unwatched"),
+    ]),
     Row("start to ready", "start", "time", "ms", "go", at_most=100),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "loop", ratio_at_most=1.1),
     Row(f"{MEMBERS}, CPU per request", "members", "cpu", "us", "nginx", ratio_at_most=1.05),
@@ -129,6 +169,8 @@ ROWS = [
         at_most=2000),
     Row("instance ten times slower, of its even share", "failover", "slow-share", "%", "haproxy",
         at_most=50),
+    *(row for fault, title in LINK_FAULTS.items() for row in link_rows(fault, title)),
+    *(row for link, title in DISTANCES.items() for row in distance_rows(link, title)),
     Row("10,000 parked connections, more resident", "parked", "more", "MiB", "go", at_most=20),
     Row(f"{MEMBERS} p99 with them (other: without)", "parked", "with-p99", "ms", "pingd",
         "without-p99"),
@@ -169,9 +211,10 @@ ROWS = [
     ]),
 ]
 # What is better when it is more; of everything else less is.
-GAINS = ("rate", "pings")
+GAINS = ("rate", "pings", "detoured")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
          "nats": "NATS", "haproxy": "haproxy", "unwatched": "no crash detection",
+         "direct": "no detours", "straight": "straight connection",
          "tenth": "a tenth of the size", "": ""}
 
 
@@ -254,6 +297,8 @@ HEADS = ["", "pingd", "compared with", "other", "ratio", "goal", ""]
 def percent(now: float, before: float) -> float:
     if now == before:
         return 0
+    if math.isinf(before):
+        return -100
     return (now - before) / abs(before) * 100 if before else math.copysign(math.inf, now)
 
 

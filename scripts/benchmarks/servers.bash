@@ -150,12 +150,11 @@ ticks_of() {
     echo "$sum"
 }
 
-# all_ticks: user and system time of everything that was started.
+# all_ticks: user and system time of everything that was started. One process reads all: one for
+# each of 500 busy nodes would take longer than the measurement.
 all_ticks() {
-    local pid
-    for pid in "${started[@]}"; do
-        cpu_ticks "$pid"
-    done | awk '{ sum += $1 } END { print sum }'
+    local folders=("${started[@]/#//proc/}")
+    cat "${folders[@]/%//stat}" | awk '{ sub(/.*\) /, ""); sum += $12 + $13 } END { print sum }'
 }
 
 resident_kib() { awk '$1 == "VmRSS:" { print $2 }' "/proc/$1/status"; }

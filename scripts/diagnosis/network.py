@@ -15,7 +15,10 @@ import time
 from pathlib import Path
 
 TUNSETIFF = 0x400454CA
-IFF_TUN_WITHOUT_HEADER = 0x1001
+TUNSETOFFLOAD = 0x400454D0
+# IFF_TUN, IFF_NO_PI and IFF_VNET_HDR; TUN_F_CSUM and TUN_F_TSO4. One read then takes up to 64 KiB
+# of a TCP connection, so that the delay is not what limits a transfer.
+TUN_FLAGS, TUN_OFFLOADS = 0x5001, 0x3
 TRAFFIC = {
     "udp": "meta l4proto udp",
     "tcp": "meta l4proto tcp",
@@ -40,6 +43,7 @@ class Network:
             Path("/proc/sys/net/ipv4", setting).write_text(str(value))
         self.keepers: list[subprocess.Popen[bytes]] = []
         self.rules: dict[str, list[str]] = {}
+        self.lock = threading.Lock()
         for host in range(hosts):
             self.add_host(host)
 
@@ -77,6 +81,23 @@ class Network:
     def take_address(self, host: int) -> None:
         self.ip(host, f"addr del {address(host)}/24 dev eth0")
 
+    def allow_large_packets(self, host: int) -> None:
+        """Saves CPU time in transfers. The effects `loss` and `size` are then wrong for TCP."""
+        self.ip(host, "link set eth0 gso_max_segs 65535")
+
+    def limit_rate(self, host: int, megabits: int, queue_milliseconds: int) -> None:
+        """Limits what a host receives. The router drops packets that would wait longer."""
+        limit = f"rate {megabits}mbit burst 32k latency {queue_milliseconds}ms"
+        run(["tc", "-batch", "-"], [f"qdisc replace dev port{host} root tbf {limit}"])
+
+    def forget_connections(self, name: str, host: int, peer: int) -> None:
+        """Drops the packets of the open connections, like a firewall that has lost its table."""
+        command = [*self.on(host), "ss", "-Htn", "state", "established", "dst", address(peer)]
+        for line in subprocess.check_output(command, text=True).splitlines():
+            near, far = (end.replace(":", " . ") for end in line.split()[2:4])
+            self.add_rule(name, "ip saddr . tcp sport . ip daddr . tcp dport "
+                                f"{{ {near} . {far}, {far} . {near} }} drop")
+
     def impair(self, name: str, ends: list[str], traffic: str, effect: str, amount: int) -> None:
         """`ends` are the senders and the receivers, each as numbers with commas."""
         senders, receivers = (", ".join(address(int(n)) for n in end.split(",")) for end in ends)
@@ -90,12 +111,17 @@ class Network:
         if effect == "delay":
             delay_marked_packets(amount)
         rule = f"ip saddr {{ {senders} }} ip daddr {{ {receivers} }} {TRAFFIC[traffic]} {action}"
-        self.rules.setdefault(name, []).append(f'iifname "port*" {rule}')
-        self.apply()
+        self.add_rule(name, rule)
+
+    def add_rule(self, name: str, rule: str) -> None:
+        with self.lock:
+            self.rules.setdefault(name, []).append(f'iifname "port*" {rule}')
+            self.apply()
 
     def mend(self, name: str) -> None:
-        self.rules.pop(name, None)
-        self.apply()
+        with self.lock:
+            self.rules.pop(name, None)
+            self.apply()
 
     def apply(self) -> None:
         rules = [rule for rules in self.rules.values() for rule in rules]
@@ -109,7 +135,8 @@ def delay_marked_packets(milliseconds: int) -> None:
     if subprocess.run(["ip", "link", "show", name], capture_output=True).returncode == 0:
         return
     device = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TUN_WITHOUT_HEADER))
+    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), TUN_FLAGS))
+    fcntl.ioctl(device, TUNSETOFFLOAD, TUN_OFFLOADS)
     Path(f"/proc/sys/net/ipv4/conf/{name}/rp_filter").write_text("0")
     run(
         ["ip", "-batch", "-"],
@@ -127,6 +154,6 @@ def hold(device: int, seconds: float) -> None:
     while True:
         wait = max(0.0, held[0][0] - time.monotonic()) if held else None
         if select.select([device], [], [], wait)[0]:
-            heapq.heappush(held, (time.monotonic() + seconds, os.read(device, 65536)))
+            heapq.heappush(held, (time.monotonic() + seconds, os.read(device, 1 << 17)))
         while held and held[0][0] <= time.monotonic():
             os.write(device, heapq.heappop(held)[1])
