@@ -132,6 +132,18 @@ class Node:
         finally:
             connection.close()
 
+    def drop_packets(self, sender: "Node", is_dropping: bool) -> None:
+        """Drops them on arrival, so that the sender gets no error from its own system."""
+        table = f"table ip from_{sender.name}"
+        rules = f"""{table} {{
+            chain incoming {{
+                type filter hook prerouting priority -300
+                ip saddr {sender.address} drop
+            }}
+        }}"""
+        subprocess.run([*self.inside, "nft", rules if is_dropping else f"delete {table}"],
+                       check=True)
+
     def states(self) -> dict[str, str]:
         members = self.ask("GET", "/members")[1]["members"]
         return {member["name"]: member["state"] for member in members}

@@ -7,11 +7,20 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from cluster import GOSSIP_TO_THE_DEAD_SECONDS, HEALING_SECONDS, Cluster, Node, until
 
 # Begins a burst from one node to another. The thread, if there is one, ends when it is stored.
 Burst = Callable[[Node, Node], threading.Thread | None]
+
+
+class LinkTraffic(Protocol):
+    """The requests between the two ends of a link, before it is cut and while it is."""
+
+    def prepare(self, first: Node, second: Node) -> None: ...
+
+    def cross(self, first: Node, second: Node, seconds: float) -> None: ...
 
 
 @dataclass
@@ -38,6 +47,7 @@ class Faults:
     def __init__(self, cluster: Cluster, seed: str, burst: Burst) -> None:
         self.cluster, self.burst = cluster, burst
         self.chance = random.Random(seed)
+        self.link_chance = random.Random(f"{seed} links")
         self.episode = Episode()
         self.kinds = self.deal()
 
@@ -64,6 +74,25 @@ class Faults:
         forward = self.hang_up(node)
         time.sleep(2)
         forward()
+
+    def run_cut_links(self, episode: Episode, traffic: LinkTraffic) -> None:
+        """Cuts one link both ways, and after its repair another or the same one in one direction.
+
+        All nodes count as spared, so every other promise must hold as it does without a fault.
+        """
+        self.episode = episode
+        for is_mutual in (True, False):
+            first, second = self.link_chance.sample(self.cluster.nodes, 2)
+            seconds = self.link_chance.uniform(3, 7)
+            directions = [(first, second), (second, first)] if is_mutual else [(first, second)]
+            episode.words.append(f"link from {first.name} to {second.name} cut "
+                                 f"{'both ways' if is_mutual else 'one way'} for {seconds:.1f} s")
+            traffic.prepare(first, second)
+            for sender, receiver in directions:
+                receiver.drop_packets(sender, True)
+            traffic.cross(first, second, seconds)
+            for sender, receiver in directions:
+                receiver.drop_packets(sender, False)
 
     def run(self, episode: Episode, meanwhile: Callable[[], None]) -> None:
         """Causes one fault or two; `meanwhile` may be called before they end."""

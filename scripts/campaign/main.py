@@ -19,6 +19,7 @@ from pathlib import Path
 
 from backlog import Bursts, Consumption
 from cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Variant, until
+from detours import Detours
 from faults import Episode, Faults
 from promises import (
     Broadcasts, Calls, ConfirmedBatches, ConfirmedMessages, DurableBatches, DurableMessages, Events,
@@ -29,6 +30,8 @@ from services import FollowingMessages, ServiceRequests
 
 VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
 SHOWN_VIOLATIONS = 5
+# Of so many episodes, one cuts single links. The third is the first, so every campaign has one.
+LINK_PERIOD = 6
 
 
 class Campaign:
@@ -43,11 +46,12 @@ class Campaign:
         self.handler = Handler(cluster, cluster.nodes[0])
         self.lists, self.keys = MemberLists(cluster, readers), Keys(cluster, readers)
         self.events = Events(cluster, readers, self.handler)
+        self.detours = Detours(cluster, readers)
         self.promises: list[Promise] = [
             kind(cluster, readers)
             for kind in (ConfirmedMessages, DurableMessages, ConfirmedBatches, DurableBatches,
                          Broadcasts, Calls, ServiceRequests, FollowingMessages, Recovery)
-        ] + [self.events, self.lists, self.keys, bursts, self.consumption]
+        ] + [self.events, self.lists, self.keys, bursts, self.consumption, self.detours]
         self.episodes = self.failures = 0
 
     def say(self, text: str) -> None:
@@ -96,7 +100,11 @@ class Campaign:
         goes_on = self.run_episode(lambda episode: episode.words.append("no fault"))
         goes_on = goes_on and self.run_episode(self.faults.run_forwarded)
         while goes_on:
-            goes_on = self.run_episode(lambda episode: self.faults.run(episode, self.keys.rotate))
+            if self.episodes % LINK_PERIOD == 2:
+                goes_on = self.run_episode(
+                    lambda episode: self.faults.run_cut_links(episode, self.detours))
+            goes_on = goes_on and self.run_episode(
+                lambda episode: self.faults.run(episode, self.keys.rotate))
             goes_on = goes_on and time.monotonic() < end
         counts = ", ".join(promise.summary() for promise in self.promises)
         self.say(f"{self.episodes} episodes, {self.failures} with a broken promise; {counts}")
