@@ -63,7 +63,7 @@ import Testing
             }
             served.node.routes.set(.unreachable, for: "node3")
             served.node.routes.set(.detour("node 5"), for: "node2")
-            #expect(try call("") == ["node4", nil])
+            try #expect(call("") == ["node4", nil])
             served.node.routes.set(.unreachable, for: "node4")
             #expect(try call("") == ["node2", "node%205"])
             #expect(try call("&owner=user-42") == ["node3", nil])

@@ -365,7 +365,7 @@ import WireSecurity
         let other = Endpoint(dialling: pair.b, framing: pair.framing, at: pair.now)
         let cipher = LanePair.framing(keys: [LanePair.key]).1
         let listener = LanePair.listener(pair.a, pair.framing, cipher)
-        other.write(.max, at: pair.now)
+        for dial in [pair.dialler, other] { dial.write(.max, at: pair.now) }
         _ = listener.receive(other.wire, at: pair.now)
         listener.write(.max, at: pair.now)
         #expect(ends(other.receive(listener.wire, at: pair.now)) == [.refused(.crossed)])

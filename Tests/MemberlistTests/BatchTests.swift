@@ -145,7 +145,7 @@ import Testing
         let (first, slow) = (try await Self.sender(), Receiver(holds: true))
         _ = try await Self.member("second", of: first, slow)
         _ = try await first.send(batch: Self.batch(0..<1), timeout: .waitLimit)
-        let batch = Self.batch(1..<5_001)
+        let batch = Self.batch(1..<5_001, bytes: 1_000)
         let result = try await first.send(batch: batch, confirm: .delivered, timeout: .seconds(1))
         #expect(result.delivered == 0 && result.failed > 0)
         #expect(result.incomplete.map(\.index) == Array(0..<5_000))
@@ -163,7 +163,8 @@ import Testing
     func `a node that ends says which copies may have arrived`(isSender: Bool) async throws {
         let (first, slow) = (try await Self.sender(), Receiver(holds: true))
         let second = try await Self.member("second", of: first, slow)
-        let batch = Self.batch(0..<4_200)
+        // Frames of 1 KiB, of which a batch may have 4,096 on its lane.
+        let batch = Self.batch(0..<4_200, bytes: 1_012)
         async let sending = first.send(batch: batch, confirm: .delivered, timeout: .waitLimit)
         try eventually("a full window") { slow.numbers.count == 4_096 }
         if !isSender { try await second.leave() }

@@ -106,6 +106,7 @@ enum LaneStall: Equatable, Sendable {
 /// Measures the round trip of a connection with pings, without the time that they wait behind data.
 struct RoundTripMeter: Sendable {
     private struct Ping: Sendable {
+        let token: UInt64
         let sentAt: Instant
         /// Bytes that the ping or its pong may have waited behind.
         var bytesAhead: Int
@@ -124,7 +125,7 @@ struct RoundTripMeter: Sendable {
     /// The last sample without a queue; the estimate rises only after two long ones.
     private var lastSample: Duration
     private var ping: Ping?
-    private var token: UInt64 = 0
+    private var lastToken: UInt64 = 0
     private var nextPing: Instant
 
     init(first sample: Duration, at now: Instant) {
@@ -135,18 +136,19 @@ struct RoundTripMeter: Sendable {
 
     func wantsPing(at now: Instant) -> Bool { nextPing <= now }
 
-    /// Returns the token for a ping, which is never 0.
-    mutating func beginPing(behind bytes: Int, at now: Instant) -> UInt64 {
-        ping = Ping(sentAt: now, bytesAhead: bytes)
+    /// Returns the token for a ping; a keep-alive has the token 0, as in all releases.
+    mutating func beginPing(isKeepAlive: Bool, behind bytes: Int, at now: Instant) -> UInt64 {
+        lastToken += 1
+        let token: UInt64 = isKeepAlive ? 0 : lastToken
+        ping = Ping(token: token, sentAt: now, bytesAhead: bytes)
         nextPing = now + Self.interval
-        token += 1
         return token
     }
 
     mutating func received(bytes: Int) { ping?.bytesAhead += bytes }
 
     mutating func received(pong token: UInt64, at now: Instant) {
-        guard token == self.token, let ping = ping.take() else { return }
+        guard token == ping?.token, let ping = ping.take() else { return }
         let sample: Duration = min(now - ping.sentAt, Self.longest)
         guard ping.bytesAhead <= Self.quietBytes else { return estimate = min(estimate, sample) }
         (estimate, lastSample) = (min(sample, lastSample), sample)

@@ -14,16 +14,26 @@ struct GrowingWindow: Equatable, Sendable {
     private(set) var size: Int = 0
     private var periodStart: Instant = .origin
     private var periodBytes: Int = 0
+    /// The pause before the period's first bytes.
+    ///
+    /// It counts as a part of the period, or the burst after a lost segment would pass for a rate.
+    private var pause: Duration = .zero
+    private var lastPass: Instant?
+    /// The size for which the period has called so far.
+    private var sample: Int = 0
 
     mutating func notePassed(_ bytes: Int, roundTrip: Duration, at now: Instant) {
         guard roundTrip >= Self.shortestRoundTrip else { return size = 0 }
         if periodStart + roundTrip <= now {
             // Shrinks slowly, so that one late period does not empty the link.
-            size = max(size - size / 8, 2 * periodBytes)
-            (periodStart, periodBytes) = (now, 0)
+            size = max(size - size / 4, sample)
+            (periodStart, periodBytes, pause) = (now, 0, now - (lastPass ?? now))
         }
         periodBytes += bytes
-        size = max(size, 2 * periodBytes)
+        lastPass = now
+        let roundTrips: Double = max(1, (now - periodStart + pause) / roundTrip)
+        sample = Int(2 * Double(periodBytes) / roundTrips)
+        size = max(size, sample)
     }
 }
 

@@ -200,7 +200,7 @@ extension LaneConnection {
         if let token = pongDue.take() { control.append(.pong, token) }
         if pings {
             let bytes: Int = lane.outgoing.inFlightBytes + numbered.bytes
-            control.append(.ping, meter.beginPing(behind: bytes, at: now))
+            control.append(.ping, meter.beginPing(isKeepAlive: isPingDue, behind: bytes, at: now))
             if isPingDue { pingedAt = now }
             (isPingDue, isProbeDue) = (false, false)
         }

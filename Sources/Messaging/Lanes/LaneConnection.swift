@@ -156,6 +156,8 @@ package struct LaneConnection: ~Copyable, Sendable {
         isPingDue = false
         pingedAt = nil
         detector.received(at: now)
+        // The first byte of the answer counts, because a whole record can take many round trips.
+        if !isOpen, input.isEmpty { meter = RoundTripMeter(first: now - lastWrite, at: now) }
         meter.received(bytes: bytes.count)
         if lane.stall != nil, lane.current == id {
             lane.stall = nil
@@ -171,7 +173,7 @@ package struct LaneConnection: ~Copyable, Sendable {
             end(.fault(error), &lane, at: now)
         }
         // The peer's own ping may wait behind megabytes, so a slow link would look dead to it.
-        if pongDue == nil, !input.isEmpty, lastWrite + Self.heartbeat <= now { pongDue = 0 }
+        if pongDue == nil, !input.isEmpty, lastWrite + Self.heartbeat <= now { pongDue = .max }
         return lane.takeEvents()
     }
 
@@ -260,7 +262,6 @@ package struct LaneConnection: ~Copyable, Sendable {
         since = now
         let isAdopted = try lane.adopt(id, hellos, at: now)
         guard isAdopted else { return end(.closed(.superseded), &lane, at: now) }
-        meter = RoundTripMeter(first: now - lastWrite, at: now)
         lane.roundTrip = meter.estimate
     }
 
