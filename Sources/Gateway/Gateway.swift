@@ -12,16 +12,11 @@ import TextForms
 
 /// Serves the HTTP API of a running node, which `openapi.yaml` describes.
 package final class Gateway: Sendable {
-    /// How many HTTP threads a gateway may have.
-    static let threadRange = 1...64
-    /// The longest time that a request may wait for news.
-    static let longestWait: Duration = .seconds(300)
-
     private let server: Server
     /// The server that relays requests to applications, if they have a listener of their own.
     private let proxyServer: Server?
     private var servers: [Server] { [server] + (proxyServer.map { [$0] } ?? []) }
-    let services: GatewayServices
+    let core: GatewayCore
 
     /// Where the API listens: `127.0.0.1:8946` with the real port, or `unix:/path`.
     package var address: String { server.boundAddress }
@@ -31,15 +26,15 @@ package final class Gateway: Sendable {
     /// The certificate that all listeners show; `nil` without TLS.
     package var identity: ServerIdentity? { server.identity }
 
-    private init(_ server: Server, _ proxyServer: Server?, _ services: GatewayServices) {
+    private init(_ server: Server, _ proxyServer: Server?, _ core: GatewayCore) {
         self.server = server
         self.proxyServer = proxyServer
-        self.services = services
+        self.core = core
     }
 
     /// Checks the settings before anything starts: above all, other machines need a token.
     package static func validate(_ settings: GatewaySettings) throws(GatewayStartError) {
-        guard threadRange.contains(settings.threads) else {
+        guard GatewaySettings.threadRange.contains(settings.threads) else {
             throw .threadsOutOfRange(settings.threads)
         }
         for token in settings.tokens {
@@ -97,19 +92,19 @@ package final class Gateway: Sendable {
     }
 
     /// Starts the API, which listens when this returns.
-    package static func start(_ services: GatewayServices) throws(GatewayStartError) -> Gateway {
-        let (settings, logger) = (services.settings, services.logger)
+    package static func start(_ core: GatewayCore) throws(GatewayStartError) -> Gateway {
+        let (settings, logger) = (core.settings, core.logger)
         try validate(settings)
-        let server = try listen(on: settings.listen, settings, services.routes, logger)
-        services.start(on: server)
+        let server = try listen(on: settings.listen, settings, core.routes, logger)
+        core.start(on: server)
         logger.info("HTTP API is listening", metadata: ["address": "\(server.boundAddress)"])
-        guard case .listener(let listener) = settings.proxyPlace, let node = services.node else {
-            return Gateway(server, nil, services)
+        guard case .listener(let listener) = settings.proxyPlace, let node = core.node else {
+            return Gateway(server, nil, core)
         }
         do throws(GatewayStartError) {
             let proxy = try listen(on: listener, settings, node.proxyRoutes, logger)
             logger.info("proxy is listening", metadata: ["address": "\(proxy.boundAddress)"])
-            return Gateway(server, proxy, services)
+            return Gateway(server, proxy, core)
         } catch {
             server.beginShutdown(grace: .zero)
             throw .ofProxy(error)
@@ -126,9 +121,9 @@ package final class Gateway: Sendable {
         // A listener without TLS goes on without it, so client certificates do not protect it.
         if !server.speaksTLS { settings.identity = nil }
         try Self.validate(settings)
-        services.admission.replace(with: AccessPolicy(settings, isUnix: services.settings.isUnix))
-        services.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
-        services.history.keep(settings.retention)
+        core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
+        core.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
+        core.history.keep(settings.retention)
         var serverSettings = ServerSettings(address: .passed(-1))
         settings.limits.apply(to: &serverSettings)
         for server in servers {
@@ -142,7 +137,7 @@ package final class Gateway: Sendable {
     package func betweenKeyChanges<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value {
-        guard let editor = services.node?.keys.editor else { return await work() }
+        guard let editor = core.node?.keys.editor else { return await work() }
         return await editor.betweenChanges(work)
     }
 
@@ -164,7 +159,7 @@ package final class Gateway: Sendable {
         var serverSettings = ServerSettings(address: address)
         serverSettings.identity = settings.identity
         serverSettings.threads = settings.threads
-        serverSettings.longestReply = longestWait
+        serverSettings.longestReply = GatewaySettings.longestWait
         settings.limits.apply(to: &serverSettings)
         do {
             return try Server.start(serverSettings, router: routes, logger: logger)
@@ -177,7 +172,7 @@ package final class Gateway: Sendable {
     package func announceEnd() { for server in servers { server.closeAfterResponses() } }
 
     /// Refuses further user events, and gives the accepted ones a moment to reach the members.
-    package func finishEvents() async { await services.node?.eventsAndQueries.finish() }
+    package func finishEvents() async { await core.node?.eventsAndQueries.finish() }
 
     /// Leaves new connections to the next process, if it gets the same socket.
     package func handOver() async { for server in servers { await server.handOver() } }
@@ -186,13 +181,13 @@ package final class Gateway: Sendable {
     ///
     /// Requests that wait for news get their answer at once.
     package func shutdown(grace: Duration) async {
-        services.node?.endWaits()
+        core.node?.endWaits()
         proxyServer?.beginShutdown(grace: grace)
         for server in servers { await server.shutdown(grace: grace) }
-        services.node?.proxy?.stop()
-        services.node?.localServices.stop()
-        services.dns?.stop()
-        services.feed.inboxStore?.reportUnstored()
-        await services.history.save()
+        core.node?.proxy?.stop()
+        core.node?.localServices.stop()
+        core.dns?.stop()
+        core.feed.inboxStore?.reportUnstored()
+        await core.history.save()
     }
 }

@@ -10,7 +10,7 @@ package struct GatewayParts: Sendable {
     package var history = MemberHistory()
     package var calls = CallBroker()
     /// `nil` for a node that relays no requests to an application.
-    package var proxy: ProxyService?
+    package var proxy: ProxyBackend?
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
     /// Give it to `NodeSettings.metricsFactory` too.

@@ -8,6 +8,11 @@ import TextForms
 
 /// How a gateway serves a node over HTTP.
 package struct GatewaySettings: Sendable {
+    /// How many HTTP threads a gateway may have.
+    static let threadRange = 1...64
+    /// The longest time that a request may wait for news.
+    static let longestWait: Duration = .seconds(300)
+
     package enum Listen: Sendable, Equatable {
         /// `host` is an IP literal without brackets; port 0 lets the system choose.
         case tcp(host: String, port: UInt16)
@@ -209,8 +214,8 @@ extension GatewayStartError: CustomStringConvertible {
         case .emptyToken: "the HTTP token is empty; use visible ASCII characters"
         case .unusableToken: "the HTTP token must be visible ASCII characters"
         case .threadsOutOfRange(let threads):
-            "the HTTP API must have \(Gateway.threadRange.lowerBound) to "
-                + "\(Gateway.threadRange.upperBound) threads, not \(threads)"
+            "the HTTP API must have \(GatewaySettings.threadRange.lowerBound) to "
+                + "\(GatewaySettings.threadRange.upperBound) threads, not \(threads)"
         case .invalidHostName(let name): "\(name) is not a host name; write it without a port"
         case .notAnAddress(let host):
             "\(listener) cannot listen on \(host); use an IP address"
@@ -232,4 +237,35 @@ extension GatewayStartError: CustomStringConvertible {
         case .system(let sentence): sentence
         }
     }
+}
+
+/// How a node wraps what it sends, so that its gateway can look at members in the same way.
+package struct GossipEnvelope: Equatable, Sendable {
+    package var label: [UInt8] = []
+    /// Whether the node encrypts with its keys, if it has any.
+    package var encrypts: Bool = true
+
+    package init() {}
+}
+
+/// How long former members are kept.
+package struct Retention: Equatable, Sendable {
+    /// For members that died; as Consul.
+    package var dead = Duration.seconds(72 * 3_600)
+    /// For members that left.
+    package var left = Duration.seconds(24 * 3_600)
+    /// How long a removed member stays hidden; longer than the node's own table has it.
+    static let removed = Duration.seconds(24 * 3_600)
+
+    package init() {}
+}
+
+/// How the program finds the cluster of its node.
+package enum ClusterSearch: Sendable {
+    /// The node joins by itself, if it has a join list.
+    case joinList
+    /// The program joins once after the start, and ends if that fails.
+    case joinOnce
+    /// The program also asks the local network.
+    case discovery
 }

@@ -12,14 +12,14 @@ import Synchronization
 final class CallPair: Sendable {
     /// The node's thread.
     private let thread = DispatchQueue(label: "node")
-    private let desk: ProxyService
+    private let desk: ProxyBackend
     let caller: String
     /// Broken rules.
     let violations = Mutex<[String]>([])
     let cancelled = Counted()
     let under = Mutex(0)
 
-    init(_ desk: ProxyService, caller: String = "node1") {
+    init(_ desk: ProxyBackend, caller: String = "node1") {
         self.desk = desk
         self.caller = caller
     }

@@ -36,7 +36,7 @@ import Testing
         }
         for (method, offset) in [("pingd.deliver", 0), ("pingd.deliver-next", 24)] {
             try node.serve(method) { request in
-                let body = try await request.body.collect(upTo: OutboxBatch.byteLimit)
+                let body = try await request.body.collect(upTo: PeerMethod.deliver.rules.bodyLimit)
                 guard let batch = OutboxBatch(body, from: offset) else { throw CallError.lost }
                 return try answer(offset == 0 ? nil : NextBatchHeader(body), batch)
             }

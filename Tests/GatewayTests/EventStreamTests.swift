@@ -115,7 +115,7 @@ import Wire
             journal: journals[1]
         )
         try one.sees("two", as: .alive)
-        try eventually("two to be ready") { two.gateway.services.roster.isReady }
+        try eventually("two to be ready") { two.gateway.core.roster.isReady }
         return (one, two)
     }
 
@@ -177,7 +177,7 @@ import Wire
         #expect(try one.served.ask("POST /events/late", body: []).status == 503)
         try #require(try await journal.perform(.eventMarks()).unfinishedOutbox == nil)
         let again = try await Self.restart(one, beside: two, journal: journal)
-        try eventually("one to be ready") { again.gateway.services.roster.isReady }
+        try eventually("one to be ready") { again.gateway.core.roster.isReady }
         try Self.send("b", by: again)
         #expect(try Self.heard(2, by: two) == ["a", "b"])
     }

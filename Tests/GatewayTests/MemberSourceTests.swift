@@ -47,7 +47,7 @@ import Testing
         var settings = GatewaySettings(version: "1")
         settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         let (source, parts) = (Source(), GatewayParts(feed: Feed()))
-        let services = GatewayServices(settings, source: source, parts, logger: .silent)
+        let services = GatewayCore(settings, source: source, parts, logger: .silent)
         let gateway = try Gateway.start(services)
         TestScope.atEnd { await gateway.shutdown(grace: .zero) }
         let served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)

@@ -18,7 +18,7 @@ import Wire
 @Suite(.scoped) struct ObserverTests {
     private struct Watcher {
         let observer: ClusterObserver
-        let services: GatewayServices
+        let core: GatewayCore
         let served: ServedNode
 
         init(_ address: String, history: MemberHistory = MemberHistory()) throws {
@@ -31,8 +31,8 @@ import Wire
             settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
             var parts = GatewayParts(feed: Feed())
             parts.history = history
-            services = GatewayServices(settings, source: observer, parts, logger: .silent)
-            let gateway = try Gateway.start(services)
+            core = GatewayCore(settings, source: observer, parts, logger: .silent)
+            let gateway = try Gateway.start(core)
             TestScope.atEnd { await gateway.shutdown(grace: .zero) }
             served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
         }
@@ -40,7 +40,7 @@ import Wire
         /// Looks once, and returns the list.
         @discardableResult
         func look() async throws -> MembersBody {
-            await observer.lookOnce(for: services)
+            await observer.lookOnce(for: core)
             return try served.ask("GET /members").decoded()
         }
 
@@ -112,7 +112,7 @@ import Wire
         let journal = try DataFolder().open()
         TestScope.atEnd { await journal.close() }
         func restarted(after last: Watcher?) async throws -> Watcher {
-            await last?.services.history.save()
+            await last?.core.history.save()
             return try await Watcher(first.boundAddress, history: .keeping(in: journal))
         }
         try await second.leave()
@@ -122,7 +122,7 @@ import Wire
 
         let two = try await restarted(after: one)
         #expect(try await two.look().members.last == before)
-        #expect(two.services.history.newest(of: "second", limit: 9).map(\.type) == [.memberLeave])
+        #expect(two.core.history.newest(of: "second", limit: 9).map(\.type) == [.memberLeave])
     }
 
     @Test func `every operation is served, or says that the gateway only observes`() async throws {
@@ -160,7 +160,7 @@ import Wire
         }
         var envelope = GossipEnvelope()
         envelope.label = TestLabel.bytes
-        let views = ForeignViews(try #require(station.gateway.services.node).access, envelope)
+        let views = ForeignViews(try #require(station.gateway.core.node).access, envelope)
         let round = await views.look(within: .waitLimit)
         #expect(round.answers.map(\.member.name) == ["foreign"] && round.unasked == 0)
         #expect(

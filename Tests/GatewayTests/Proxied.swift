@@ -61,7 +61,7 @@ struct Proxied {
         caller: String,
         _ body: (Proxied) async throws -> Void
     ) async throws {
-        let desk = try ProxyService(settings, of: "node2")
+        let desk = try ProxyBackend(settings, of: "node2")
         let calls = CallPair(desk, caller: caller)
         let node = ScriptedNode()
         node.script.withLock { script in

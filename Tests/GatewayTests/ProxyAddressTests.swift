@@ -170,7 +170,7 @@ import Testing
         #expect(throws: Problem.proxyLoop) {
             try relayed(["Via: 1.1 a\u{600}, 1.1 node1"], from: "10.0.0.1")
         }
-        #expect(DashboardPage.acceptsHTML(["Accept": "a/\u{600},text/html"]))
+        #expect((["Accept": "a/\u{600},text/html"] as HeaderFields).acceptsHTML)
         #expect(EntityTag.isFresh(["If-None-Match": "\u{600}, W/\"1\""], tag: "\"1\""))
     }
 

@@ -21,7 +21,7 @@ import Testing
     private func reload(_ served: ServedNode, _ change: (inout GatewaySettings) -> Void)
         async throws
     {
-        var settings = served.gateway.services.settings
+        var settings = served.gateway.core.settings
         change(&settings)
         try served.gateway.update(settings)
         await served.gateway.turned()
@@ -114,7 +114,7 @@ import Testing
                 fields: path == "mirror" ? ["Connection: Upgrade", "Upgrade: mirror"] : []
             )
             if path != "never" { try client.head() }
-            try eventually { proxied.served.gateway.services.node?.proxyCounts.requests.value == 1 }
+            try eventually { proxied.served.gateway.core.node?.proxyCounts.requests.value == 1 }
             try await reload(proxied.served) { $0.allowed = [.read] }
             try client.skipUntilClose()
             try await proxied.settled()
@@ -204,7 +204,7 @@ import Testing
     @Test func `client certificates do not count for a listener that speaks no TLS`() async throws {
         let root = try IssuedCertificate("/CN=root")
         try await ServedNode.run { served in
-            var settings = served.gateway.services.settings
+            var settings = served.gateway.core.settings
             settings.listen = .tcp(host: "0.0.0.0", port: 1)
             settings.identity = try root.identity(for: [root])
             #expect(throws: GatewayStartError.openBindWithoutToken("0.0.0.0:1")) {

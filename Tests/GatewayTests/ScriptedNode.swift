@@ -32,7 +32,7 @@ final class ScriptedNode: ClusterNode {
         /// The result of each trial of a link.
         var trial: LinkTrial? = .flawless
         var orders: [SendOrder] = []
-        weak var delegate: GatewayServices?
+        weak var delegate: GatewayCore?
         /// What the node was told to gossip of itself.
         var metadata: [[UInt8]] = []
         /// `nil`: the node never answers.

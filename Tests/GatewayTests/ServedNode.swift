@@ -31,9 +31,9 @@ struct ServedNode {
         var parts = GatewayParts(feed: feed)
         (parts.history, parts.calls, parts.hooks) = (history, calls, hooks)
         parts.timeouts = node.timeouts
-        let services = GatewayServices(settings, source: node, parts, logger: .silent)
-        node.script.withLock { $0.delegate = services }
-        let gateway = try Gateway.start(services)
+        let core = GatewayCore(settings, source: node, parts, logger: .silent)
+        node.script.withLock { $0.delegate = core }
+        let gateway = try Gateway.start(core)
         do {
             let served = ServedNode(
                 node: node,

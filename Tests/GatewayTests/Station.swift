@@ -35,7 +35,7 @@ struct Station {
         journal: JournalStore? = nil
     ) async throws -> Station {
         let logger = Logger.silent
-        let proxy = try ProxyService(proxySettings, of: name)
+        let proxy = try ProxyBackend(proxySettings, of: name)
         var settings = NodeSettings.forTest(name)
         if let port { settings.bindPort = port }
         // A second is the rule there, and little on a machine that is busy.
@@ -70,12 +70,12 @@ struct Station {
         var (settings, gatewaySettings) = (settings, gatewaySettings)
         settings.metricsFactory = parts.metrics
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-        let (node, services) = try await Node.start(settings, logger: .silent) {
+        let (node, core) = try await Node.start(settings, logger: .silent) {
             [gatewaySettings] in
-            GatewayServices(gatewaySettings, source: $0, parts, logger: .silent)
+            GatewayCore(gatewaySettings, source: $0, parts, logger: .silent)
         }
         TestScope.atEnd { await node.shutdown() }
-        let gateway = try Gateway.start(services)
+        let gateway = try Gateway.start(core)
         TestScope.atEnd { await gateway.shutdown(grace: .zero) }
         let served = ServedNode(
             node: ScriptedNode(),

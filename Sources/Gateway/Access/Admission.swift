@@ -229,10 +229,17 @@ final class AccessPolicy: Sendable {
 
 /// Holds the current access policy for all HTTP threads.
 final class AccessControl: Sendable {
+    /// Returns the response to a request without a valid token, given the usual refusal.
+    typealias Prompt = @Sendable (RequestHeadInfo, Response) -> Response
+
+    private let prompt: Prompt
     private let current: Mutex<AccessPolicy>
     private let replacements = Atomic<UInt64>(0)
 
-    init(_ policy: AccessPolicy) { current = Mutex(policy) }
+    init(_ policy: AccessPolicy, prompt: @escaping Prompt = { $1 }) {
+        current = Mutex(policy)
+        self.prompt = prompt
+    }
 
     /// Replaces the policy for all requests that come after this.
     func replace(with policy: AccessPolicy) {
@@ -250,10 +257,8 @@ final class AccessControl: Sendable {
         if let answer = policy.preflightAnswer(to: head) { return answer }
         guard let refusal = policy.refusal(of: head) else { return nil }
         // The page asks for the token, which no application may see.
-        if refusal.status == .unauthorized, DashboardPage.isWanted(by: head),
-            !policy.servesApplications(at: head.fields["Host"])
-        {
-            return DashboardPage.builtIn.response(to: refusal.response)
+        if refusal.status == .unauthorized, !policy.servesApplications(at: head.fields["Host"]) {
+            return prompt(head, refusal.response)
         }
         return refusal.response
     }

@@ -22,7 +22,7 @@ struct CallRoute: Sendable {
         let member = try member(for: request)
         let method = request.parameters["method"] ?? ""
         let timeout =
-            try request.query.single("timeout").map(SendRequest.timeout)
+            try request.query.single("timeout").map(Duration.timeout)
             ?? .seconds(10)
         guard method.utf8.count <= 255 else {
             throw .invalidRequest(
@@ -44,7 +44,7 @@ struct CallRoute: Sendable {
             "Content-Type": "application/octet-stream", "Cache-Control": "no-store",
         ]
         if request.parameters["member"] == "*" {
-            fields.append(Failover.memberField, ViaName.token(of: member))
+            fields.nameMember(member)
         }
         return .task(.node(after: timeout, cancelsWork: true)) {
             [fields] () async throws(Problem) in

@@ -114,26 +114,17 @@ struct DashboardPage: Sendable {
         fields.append("X-Content-Type-Options", "nosniff")
     }
 
+    /// Returns the page in place of a refusal if a browser asks for it, so that it can get a token.
+    @Sendable static func tokenPrompt(for head: RequestHeadInfo, _ refusal: Response) -> Response {
+        isWanted(by: head) ? builtIn.response(to: refusal) : refusal
+    }
+
     /// Whether a browser asks for the page.
     static func isWanted(by head: RequestHeadInfo) -> Bool {
         head.path == path && (head.method == .get || head.method == .head)
-            && acceptsHTML(head.fields)
+            && head.fields.acceptsHTML
     }
 
-    /// Whether `Accept` names `text/html`, as that of browsers does (RFC 9110 §12.5.1).
-    static func acceptsHTML(_ fields: HeaderFields) -> Bool {
-        fields.values(of: "Accept").contains { field in
-            field.parts(separatedBy: ",").contains { range in
-                let parts = range.parts(separatedBy: ";").map { part in
-                    String(part.filter { $0 != " " && $0 != "\t" }).lowercased()
-                }
-                let isRefused = parts.dropFirst().contains { part in
-                    part.hasPrefix("q=0") && part.dropFirst(3).allSatisfy { $0 == "0" || $0 == "." }
-                }
-                return parts.first == "text/html" && !isRefused
-            }
-        }
-    }
 }
 
 /// `GET /`: the dashboard.

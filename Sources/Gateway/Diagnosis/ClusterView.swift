@@ -12,8 +12,8 @@ import TextForms
 /// It names only members in trouble. The names of all living ones follow if the asker knows others,
 /// which a digest shows.
 struct ClusterView: Equatable, Sendable {
-    /// Bytes of a view that this node reads; one of a healthy cluster has some hundred.
-    static let byteLimit = 512 << 10
+    /// Bytes of a view that this node reads.
+    static let byteLimit: Int = PeerMethod.view.rules.replyLimit
     /// Members in trouble that a view describes.
     static let describedTroubles = 64
     /// Names of living members that a view has at most.
@@ -53,11 +53,6 @@ struct ClusterView: Equatable, Sendable {
         members = present.map(\.name)
         unsettled = roster.unsettled(at: clock)
     }
-}
-
-extension Member {
-    /// Whether the member counts as living: it may refute a suspicion.
-    var isPresent: Bool { state == .alive || state == .suspect }
 }
 
 extension MemberSnapshot {

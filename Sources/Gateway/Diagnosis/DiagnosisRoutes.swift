@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPServer
+import Journal
 
 /// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
 struct DiagnosisRoutes: Sendable {
@@ -11,7 +12,9 @@ struct DiagnosisRoutes: Sendable {
 
     init(
         _ access: NodeAccess,
-        _ parts: GatewayParts,
+        _ history: MemberHistory,
+        _ feed: Feed,
+        _ journal: JournalStore?,
         _ outbox: Outbox?,
         counts: NamedCounts,
         _ settings: GatewaySettings
@@ -19,9 +22,9 @@ struct DiagnosisRoutes: Sendable {
         foreign = ForeignViews(access, settings.envelope)
         examination = SelfExamination(
             access: access,
-            history: parts.history,
-            feed: parts.feed,
-            journal: parts.hooks.journal,
+            history: history,
+            feed: feed,
+            journal: journal,
             outbox: outbox,
             counts: counts,
             recent: RecentCounts()
@@ -41,7 +44,6 @@ struct DiagnosisRoutes: Sendable {
             foreign: foreign
         )
         DoctorRoute(doctor).add(to: &routes)
-        NodesRoute(access: examination.access).add(to: &routes)
     }
 
     /// Begins to sample the counters whose growth is a finding.

@@ -68,7 +68,7 @@ struct DoctorQuery: Sendable {
 
     init(_ request: Request) throws(Problem) {
         try request.query.allow("timeout", "links")
-        timeout = try SendRequest.timeout(request.query.single("timeout") ?? "5s")
+        timeout = try Duration.timeout(request.query.single("timeout") ?? "5s")
         guard let showsLinks = Bool(try request.query.single("links") ?? "false") else {
             throw .invalidRequest(field: "links", reason: "links must be true or false.")
         }

@@ -107,12 +107,3 @@ final class ForeignViews: Sendable {
         return Answer(member: member, view: view)
     }
 }
-
-/// How a node wraps what it sends, so that its gateway can look at members in the same way.
-package struct GossipEnvelope: Equatable, Sendable {
-    package var label: [UInt8] = []
-    /// Whether the node encrypts with its keys, if it has any.
-    package var encrypts: Bool = true
-
-    package init() {}
-}

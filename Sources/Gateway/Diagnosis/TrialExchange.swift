@@ -5,9 +5,6 @@ import Memberlist
 
 /// Has members try their links, with the method `pingd.test` (docs/lane-protocol.md §8).
 struct TrialExchange: Sendable {
-    static let requestLimit: Int = 3 + DoctorRun.targetLimit * (1 + Int(UInt8.max))
-    static let replyLimit: Int = DoctorRun.targetLimit * LinkTrial.encodedBytes
-
     let access: NodeAccess
 
     /// Answers the method.

@@ -28,30 +28,6 @@ extension Problem {
         }
     }
 
-    static func unknownMembers(_ names: [String]) -> Problem {
-        let detail = "No member is called \(list(names)); nothing was sent."
-        return Problem(.notFound, "unknown-member", detail).with(\.members, names)
-    }
-
-    static func membersNotAlive(_ names: [String]) -> Problem {
-        let detail =
-            "\(list(names)) \(names.count == 1 ? "is" : "are") dead or left; nothing was sent."
-        return Problem(.conflict, "member-not-alive", detail, retry: .possible)
-            .with(\.members, names)
-    }
-
-    /// The first five names, and how many more there are.
-    static func list(_ names: [String]) -> String {
-        let shown = names.prefix(5).map { "\"\($0)\"" }.joined(separator: ", ")
-        return names.count > 5 ? "\(shown) and \(names.count - 5) more" : shown
-    }
-
-    /// A packet or a stream has room for `limit` bytes.
-    static func payloadTooLarge(limit: Int) -> Problem {
-        let detail = "The message is larger than \(limit) bytes, the limit for this way of sending."
-        return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
-    }
-
     static func tooLargeToConfirm(limit: Int) -> Problem {
         let detail: String =
             "The message is larger than \(limit) bytes, the most that a member can confirm; split "

@@ -9,6 +9,30 @@ import TextForms
 
 /// The node and the members it knows.
 extension Problem {
+    /// A packet or a stream has room for `limit` bytes.
+    static func payloadTooLarge(limit: Int) -> Problem {
+        let detail = "The message is larger than \(limit) bytes, the limit for this way of sending."
+        return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+    }
+
+    static func unknownMembers(_ names: [String]) -> Problem {
+        let detail = "No member is called \(list(names)); nothing was sent."
+        return Problem(.notFound, "unknown-member", detail).with(\.members, names)
+    }
+
+    static func membersNotAlive(_ names: [String]) -> Problem {
+        let detail =
+            "\(list(names)) \(names.count == 1 ? "is" : "are") dead or left; nothing was sent."
+        return Problem(.conflict, "member-not-alive", detail, retry: .possible)
+            .with(\.members, names)
+    }
+
+    /// The first five names, and how many more there are.
+    static func list(_ names: [String]) -> String {
+        let shown = names.prefix(5).map { "\"\($0)\"" }.joined(separator: ", ")
+        return names.count > 5 ? "\(shown) and \(names.count - 5) more" : shown
+    }
+
     static let nodeStopped = Problem(.serviceUnavailable, "node-stopped", "The node has stopped.")
 
     /// The node has stopped while the request was in progress.
@@ -101,20 +125,6 @@ extension Problem {
             .with(\.addresses, results)
     }
 
-    /// The metadata would have `bytes` bytes, `reserved` of them the node's own; the present
-    /// metadata leaves room for `left` more.
-    static func metadataTooLarge(
-        bytes: Int,
-        reserved: Int,
-        left: Int,
-        limit: Int = OwnMetadata.limitBytes
-    ) -> Problem {
-        let detail =
-            "The tags would have \(bytes) bytes, \(reserved) of them used by pingd itself; the "
-            + "limit is \(limit)."
-        return Problem(.contentTooLarge, "metadata-too-large", detail)
-            .with(\.limit, limit).with(\.bytes, bytes).with(\.left, left)
-    }
 }
 
 /// The keyring.

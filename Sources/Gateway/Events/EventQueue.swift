@@ -87,8 +87,3 @@ struct EventQueue: Sendable {
         recipients[name]?.confirmed = max(confirmed, number)
     }
 }
-
-extension Member {
-    /// Whether the member announces lanes.
-    var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
-}

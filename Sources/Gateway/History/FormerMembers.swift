@@ -128,18 +128,6 @@ struct FormerMembers: Sendable {
     }
 }
 
-/// How long former members are kept.
-package struct Retention: Equatable, Sendable {
-    /// For members that died; as Consul.
-    package var dead = Duration.seconds(72 * 3_600)
-    /// For members that left.
-    package var left = Duration.seconds(24 * 3_600)
-    /// How long a removed member stays hidden; longer than the node's own table has it.
-    static let removed = Duration.seconds(24 * 3_600)
-
-    package init() {}
-}
-
 extension Member {
     /// The same member, dead since that time in milliseconds since 1970.
     func dead(since time: Int64) -> Member {

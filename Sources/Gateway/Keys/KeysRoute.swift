@@ -98,7 +98,7 @@ enum KeysScope: Equatable {
         let timeout = try query.single("timeout")
         self = .cluster(
             isForced: isForced,
-            timeout: try timeout.map(SendRequest.timeout) ?? .seconds(10)
+            timeout: try timeout.map(Duration.timeout) ?? .seconds(10)
         )
     }
 }

@@ -216,13 +216,3 @@ extension RosterSnapshot {
         throw isComplete ? .noSuchMember(name, in: snapshot) : .membersNotKnown
     }
 }
-
-/// How the program finds the cluster of its node.
-package enum ClusterSearch: Sendable {
-    /// The node joins by itself, if it has a join list.
-    case joinList
-    /// The program joins once after the start, and ends if that fails.
-    case joinOnce
-    /// The program also asks the local network.
-    case discovery
-}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
+import Messaging
 
 /// The roster at one moment: the members of the node's table, and the former ones.
 struct RosterSnapshot: Sendable {
@@ -97,4 +98,12 @@ extension Member {
     fileprivate func precedes(_ other: Member) -> Bool {
         name.utf8.lexicographicallyPrecedes(other.name.utf8)
     }
+}
+
+extension Member {
+    /// Whether the member counts as living: it may refute a suspicion.
+    var isPresent: Bool { state == .alive || state == .suspect }
+
+    /// Whether the member announces lanes.
+    var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
 }

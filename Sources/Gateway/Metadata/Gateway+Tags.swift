@@ -12,7 +12,7 @@ extension Gateway {
     package func refusal(ofTags tags: [UInt8]?, beside own: ServiceSettings = ServiceSettings())
         -> String?
     {
-        guard let metadata = services.node?.metadata else { return Self.noNode }
+        guard let metadata = core.node?.metadata else { return Self.noNode }
         do throws(Problem) {
             var next = metadata.present
             next.services = own.initialTag
@@ -27,7 +27,7 @@ extension Gateway {
 
     /// Replaces the node's tags by these, a JSON object or nothing, and tells the cluster.
     package func replaceTags(_ tags: [UInt8]) async -> TagsOutcome {
-        guard let metadata = services.node?.metadata else { return .refused(Self.noNode) }
+        guard let metadata = core.node?.metadata else { return .refused(Self.noNode) }
         let wanted = JSONTree.object(OwnMetadata(tags).tags)
         return await withCheckedContinuation { continuation in
             do throws(Problem) {
@@ -41,4 +41,20 @@ extension Gateway {
             }
         }
     }
+}
+
+/// The services of the configuration, which a reload may change.
+extension Gateway {
+    /// Replaces the node's services; returns why it keeps the former ones.
+    package func replaceServices(_ settings: ServiceSettings) -> String? {
+        do throws(Problem) {
+            try core.node?.localServices.adopt(settings)
+            return nil
+        } catch {
+            return error.body.detail
+        }
+    }
+
+    /// Takes the node's instances out, so that members send no more requests to them.
+    package func drainServices() async { await core.node?.localServices.drainAll() }
 }

@@ -185,3 +185,20 @@ package enum TagsOutcome: Equatable, Sendable {
         }
     }
 }
+
+extension Problem {
+    /// The metadata would have `bytes` bytes, `reserved` of them the node's own; the present
+    /// metadata leaves room for `left` more.
+    static func metadataTooLarge(
+        bytes: Int,
+        reserved: Int,
+        left: Int,
+        limit: Int = OwnMetadata.limitBytes
+    ) -> Problem {
+        let detail =
+            "The tags would have \(bytes) bytes, \(reserved) of them used by pingd itself; the "
+            + "limit is \(limit)."
+        return Problem(.contentTooLarge, "metadata-too-large", detail)
+            .with(\.limit, limit).with(\.bytes, bytes).with(\.left, left)
+    }
+}

@@ -207,33 +207,3 @@ private final class Scrape: Sendable {
         }
     }
 }
-
-/// Leads the routes to the HTTP server, which starts after they are made.
-final class ServerReference: Sendable {
-    private struct State: Sendable {
-        weak var server: Server?
-    }
-
-    private let state = Mutex(State())
-
-    func set(_ server: Server) { state.withLock { $0.server = server } }
-
-    /// Where the API listens; `nil` until the server has started.
-    var address: String? { state.withLock { $0.server }?.boundAddress }
-
-    /// See `Server.identity`.
-    var identity: ServerIdentity? { state.withLock { $0.server }?.identity }
-
-    var speaksTLS: Bool { state.withLock { $0.server }?.speaksTLS ?? false }
-
-    /// See `Server.measure`.
-    func measure(_ completion: @escaping @Sendable (ServerMeasurements) -> Void) {
-        state.withLock { $0.server }?.measure(completion: completion)
-    }
-
-    var readings: Readings {
-        let statistics = state.withLock { $0.server }?.statistics ?? ServerStatistics()
-        return Readings(ServerStatistics.metrics, of: statistics)
-            + Readings(ServerIdentity.metrics, of: identity)
-    }
-}

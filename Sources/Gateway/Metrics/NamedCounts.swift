@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import HTTPServer
 import Memberlist
 import PrometheusText
 import TLS
@@ -51,4 +52,12 @@ extension ServerIdentity {
 extension CountName {
     static let certificateExpiry: Self = "http-certificate-expiry"
     static let certificateRenewal: Self = "http-certificate-renewal"
+}
+
+extension ServerReference {
+    var readings: Readings {
+        let statistics = server?.statistics ?? ServerStatistics()
+        return Readings(ServerStatistics.metrics, of: statistics)
+            + Readings(ServerIdentity.metrics, of: identity)
+    }
 }

@@ -203,7 +203,7 @@ struct JoinRoute: Sendable {
                     of: "an address or an array of addresses",
                     ifEmpty: "give at least one address."
                 )
-            case "timeout": timeout = try SendRequest.timeout(try reader.string(name))
+            case "timeout": timeout = try Duration.timeout(try reader.string(name))
             default:
                 throw .unknownField(name, known: ["addresses", "timeout"])
             }

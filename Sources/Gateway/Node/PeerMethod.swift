@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LinkDiagnosis
 import Memberlist
 
 /// The methods that pingd nodes call on each other (docs/lane-protocol.md §8).
@@ -34,16 +35,20 @@ enum PeerMethod: String, CaseIterable {
     var rules: Rules {
         switch self {
         case .deliver, .deliverNext, .event:
-            Rules(bodyLimit: OutboxBatch.byteLimit, replyLimit: 1_024)
+            Rules(bodyLimit: 2 << 20, replyLimit: 1_024)
         // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
         case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)
         // Both bodies are streamed, so their length has no limit.
         case .proxy, .service: Rules(bodyLimit: .max, replyLimit: .max)
         // The reply can list some 20,000 members.
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
-        case .view: Rules(bodyLimit: 64, replyLimit: ClusterView.byteLimit, permission: .read)
+        // The view of a healthy cluster has some hundred bytes.
+        case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
         case .test:
-            Rules(bodyLimit: TrialExchange.requestLimit, replyLimit: TrialExchange.replyLimit)
+            Rules(
+                bodyLimit: 3 + DoctorRun.targetLimit * (1 + Int(UInt8.max)),
+                replyLimit: DoctorRun.targetLimit * LinkTrial.encodedBytes
+            )
         case .forget: Rules(bodyLimit: 4_096, replyLimit: 4_096, permission: .operate)
         case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)
         case .report: Rules(bodyLimit: 1 << 20, replyLimit: 8 << 20)

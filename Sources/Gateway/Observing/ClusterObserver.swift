@@ -104,7 +104,7 @@ package final class ClusterObserver: MemberSource {
     }
 
     /// Looks at the cluster and tells `delegate` of its changes, until the task is cancelled.
-    package func run(for delegate: GatewayServices) async {
+    package func run(for delegate: some ObserverDelegate) async {
         async let measuring: Void = measure(for: delegate)
         while !Task.isCancelled {
             let (begun, interval) = (MonotonicClock.now, settings.interval)
@@ -127,7 +127,7 @@ package final class ClusterObserver: MemberSource {
     }
 
     /// Carries out one round; rounds must not overlap.
-    func lookOnce(for delegate: GatewayServices) async {
+    func lookOnce(for delegate: some ObserverDelegate) async {
         let (given, inspector) = state.withLock { ($0.settings.addresses, $0.inspector) }
         let found: GivenAddressLookup.Found = await lookup.find(given)
         var next: Progress = progress.withLock { $0 }
@@ -264,4 +264,9 @@ extension ClusterObserver.Round {
 
     /// Why the first of these addresses are silent, a sentence each.
     var reasons: [String] { silent.prefix(5).map { "\($0.member): \($0.reason)".asSentence } }
+}
+
+/// Hears the changes that an observer finds, and remembers the members that are gone.
+package protocol ObserverDelegate: NodeDelegate {
+    var history: MemberHistory { get }
 }

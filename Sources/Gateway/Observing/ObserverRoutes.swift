@@ -27,7 +27,7 @@ struct ObserverRoutes: Sendable {
     let sampler: Sampler
     private let observer: ClusterObserver
     private let roster: Roster
-    private let parts: GatewayParts
+    private let history: MemberHistory
     private let admission: AccessControl
     private let server: ServerReference
     private let counts: NamedCounts
@@ -36,16 +36,17 @@ struct ObserverRoutes: Sendable {
     init(
         _ observer: ClusterObserver,
         _ roster: Roster,
-        _ parts: GatewayParts,
+        _ history: MemberHistory,
+        _ feed: Feed,
         _ admission: AccessControl,
         _ server: ServerReference,
         version: String
     ) {
-        (self.observer, self.roster, self.parts) = (observer, roster, parts)
+        (self.observer, self.roster, self.history) = (observer, roster, history)
         (self.admission, self.server, self.version) = (admission, server, version)
         sampler = Sampler(members: { roster.soFar.snapshot }, received: { 0 })
         counts = NamedCounts(sources: [
-            { server.readings }, { parts.feed.readings }, { observer.readings },
+            { server.readings }, { feed.readings }, { observer.readings },
         ])
     }
 
@@ -63,7 +64,6 @@ struct ObserverRoutes: Sendable {
             version: version
         ).add(to: &router)
         SamplesRoute(sampler: sampler).add(to: &router)
-        BackupRoute(journal: parts.hooks.journal).add(to: &router)
         for (pattern, group) in Self.refused {
             router.onStreamed(pattern, for: group) { _, _ in .now(Problem.onlyObserving.response) }
         }
@@ -104,7 +104,7 @@ struct ObserverRoutes: Sendable {
         of round: ClusterObserver.Round?,
         _ members: RosterSnapshot
     ) -> ObserverDiagnosis {
-        let forgotten = parts.history.formerMembers.filter { $0.value.ending == .removed }
+        let forgotten = history.formerMembers.filter { $0.value.ending == .removed }
         return ObserverDiagnosis(round, members, forgotten: Set(forgotten.keys))
     }
 
@@ -150,7 +150,7 @@ struct ObserverRoutes: Sendable {
         _ = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a request to forget a member")
         let (name, members) = (request.parameters["name"] ?? "", try roster.complete())
-        switch parts.history.remove(name, from: members) {
+        switch history.remove(name, from: members) {
         case .alive: throw .memberAlive(name)
         case .unknown: throw .noSuchMember(name, in: members)
         case .removed:

@@ -22,8 +22,6 @@ struct OutboxBatch: Equatable, Sendable {
     static let entries = 256
     /// A batch that this program sends ends with the message whose payload reaches this size.
     static let payloadBytes = 512 << 10
-    /// The largest batch in bytes that this program accepts.
-    static let byteLimit = 2 << 20
 
     /// The error for bytes that are not a batch; releases before 0.4.0 answer a topic so.
     static let refusal: String = "the request is not a batch of messages"

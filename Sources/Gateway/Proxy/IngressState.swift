@@ -172,7 +172,7 @@ struct IngressState {
 
     private mutating func begin(_ head: RelayedResponse) {
         var (response, length) = heads.response(head, to: target)
-        if failover != nil { response.fields.set(Failover.memberField, ViaName.token(of: member)) }
+        if failover != nil { response.fields.nameMember(member) }
         response.fields.nameDetour(through: routes.relay(to: member))
         failover?.responded(head.status)
         hasResponseBegun = true

@@ -19,12 +19,12 @@ final class ProxyEgress: Sendable {
     init(
         _ exchange: CallHandle,
         of caller: String,
-        at service: ProxyService,
+        at backend: ProxyBackend,
         as open: LocalService.OpenRequest? = nil
     ) {
         self.open = open
         self.exchange = exchange
-        state = Mutex(State(caller: caller, service: service))
+        state = Mutex(State(caller: caller, backend: backend))
     }
 
     func start(_ body: [UInt8], isLast: Bool) { change { $0.start(body, isLast: isLast) } }
@@ -64,7 +64,7 @@ private struct State {
     private static let shortBytes = 60 * 1024
 
     let caller: String
-    let service: ProxyService
+    let backend: ProxyBackend
 
     // The request.
     var reader = RelayReader(.request)
@@ -115,7 +115,7 @@ private struct State {
     // MARK: Events of the caller
 
     mutating func start(_ body: [UInt8], isLast: Bool) {
-        service.counts.served.increment()
+        backend.counts.served.increment()
         receive(body, isLast: isLast)
     }
 
@@ -142,7 +142,7 @@ private struct State {
             while !isOver, let event = try reader.next() { receive(event) }
             if isLast, !isOver { try reader.finish() }
         } catch {
-            service.counts.broken.increment()
+            backend.counts.broken.increment()
             giveUp()
         }
         consume()
@@ -152,7 +152,7 @@ private struct State {
         switch event {
         case .request(let head):
             isHead = head.method == .head
-            switch service.admit(head, from: caller) {
+            switch backend.admit(head, from: caller) {
             case .success(let admitted):
                 request = (admitted.request, admitted.upstream)
                 address = admitted.address
@@ -161,7 +161,7 @@ private struct State {
                 opening = nil
                 toCaller.append(.reply(.ok, body: RelayWriter.proceed, isStreamed: true))
             case .failure(let refused):
-                service.counts.refused.increment()
+                backend.counts.refused.increment()
                 refuse(refused.refusal)
             }
         case .content(let content):
@@ -203,7 +203,7 @@ private struct State {
             awaited = 0
             sender.close(with: RelayWriter.end(trailers))
         case .failed(let error):
-            service.counts.broken.increment()
+            backend.counts.broken.increment()
             // Once the reply has begun, the caller can no longer get an error instead.
             if hasHead, opening == nil { return giveUp() }
             refuse(RelayRefusal(error))
@@ -228,7 +228,7 @@ private struct State {
         case .chunked, nil: head.length = nil
         }
         guard let bytes = RelayWriter.response(head) else {
-            service.counts.broken.increment()
+            backend.counts.broken.increment()
             toUpstream.append(.cancel)
             return refuse(
                 RelayRefusal(

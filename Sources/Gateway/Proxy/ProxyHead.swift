@@ -207,10 +207,3 @@ enum ProxyPath {
         digit < 10 ? 0x30 + digit : 0x41 + digit - 10
     }
 }
-
-extension HeaderFields {
-    /// Names the third member in a response that has taken a detour.
-    mutating func nameDetour(through relay: String?) {
-        if let relay { set("Pingd-Detour", ViaName.token(of: relay)) }
-    }
-}

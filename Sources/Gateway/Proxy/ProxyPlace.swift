@@ -9,7 +9,7 @@ import TextForms
 /// The scripts of a page may do with its origin what the browser's user may. An application that
 /// shares the origin of the API could read the dashboard's token, and use the API. So applications
 /// can have another origin: a listener or a host name that serves nothing else.
-extension NodeServices {
+extension NodeFeatures {
     /// The route for the listener of the API.
     var proxyRoute: ProxyRoute {
         switch settings.proxyPlace {

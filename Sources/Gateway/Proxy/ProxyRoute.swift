@@ -183,7 +183,7 @@ struct ProxyRoute: Sendable {
     /// page refers to in `/proxy/`.
     private static func folder(wantedBy request: Request) -> Response? {
         guard request.parameters["path"] == nil, request.method == .get,
-            DashboardPage.acceptsHTML(request.fields)
+            request.fields.acceptsHTML
         else { return nil }
         let name = request.rawPath.split(separator: "/").last ?? ""
         let query = request.rawQuery.map { "?" + $0 } ?? ""

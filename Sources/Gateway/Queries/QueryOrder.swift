@@ -42,7 +42,7 @@ struct QueryOrder: Sendable {
             }
         }
         if let text = try request.query.single("timeout") {
-            timeout = try SendRequest.timeout(text)
+            timeout = try Duration.timeout(text)
         }
         if let text = try request.query.single("relay") {
             guard let number = UInt8(digits: text), number <= Self.relayLimit else {

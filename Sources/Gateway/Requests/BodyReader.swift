@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import JSONText
-import Memberlist
 
 /// Reads the members of the JSON object in a request's body; every refusal names the member.
 struct BodyReader {
@@ -127,30 +126,19 @@ struct BodyReader {
         return numbers
     }
 
-    /// Reads a name, a non-empty array of names, or a `MemberChoice`.
-    mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
-        guard try kind() == .object else { return .members(.named(try names(field))) }
+    /// Enters the next value if it is an object; `nextInnerName()` then reads its members.
+    mutating func enterInnerObject() throws(Problem) -> Bool {
+        guard try kind() == .object else { return false }
         try take { reader throws(JSONError) in try reader.enterObject() }
-        var choice: MemberChoice?
-        while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
-            guard try read(name, into: &choice) else {
-                throw .invalidRequest(
-                    field: field,
-                    reason: "Unknown field \"\(name)\" in \(field); use owner, near, service or "
-                        + "meta."
-                )
-            }
-        }
-        guard let choice else {
-            throw .invalidRequest(
-                field: field,
-                reason: "\(field) has no key; write {\"owner\":\"user-42\"}."
-            )
-        }
-        return .chosen(choice)
+        return true
     }
 
-    private mutating func names(_ field: String) throws(Problem) -> [String] {
+    mutating func nextInnerName() throws(Problem) -> String? {
+        try take { reader throws(JSONError) in try reader.nextKey() }
+    }
+
+    /// Reads the name of a recipient, or a non-empty array of names.
+    mutating func names(_ field: String) throws(Problem) -> [String] {
         for index in lists.indices where reader.skip(ifSpeltLike: lists[index].spelling) {
             return lists[index].names
         }
@@ -166,28 +154,12 @@ struct BodyReader {
         return names
     }
 
-    /// Reads the value of a member that chooses members; false for any other name.
-    mutating func read(_ name: String, into choice: inout MemberChoice?) throws(Problem) -> Bool {
-        guard name == "owner" || name == "near" || name == "service" || name == "meta" else {
-            return false
-        }
-        var next = choice.take() ?? MemberChoice()
-        switch name {
-        case "owner": try next.setKey(try string(name))
-        case "near": try next.setNearest(try unsigned(name))
-        case "service": try next.setService(try string(name))
-        default: for (tag, value) in try tags(name) { next.require(tag: tag, value) }
-        }
-        choice = next
-        return true
-    }
-
     /// Reads an object whose values are strings.
-    private mutating func tags(_ field: String) throws(Problem) -> [(String, String)] {
+    mutating func tags(_ field: String) throws(Problem) -> [(String, String)] {
         try expect(.object, field, "an object of tags")
         try take { reader throws(JSONError) in try reader.enterObject() }
         var tags: [(String, String)] = []
-        while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
+        while let name = try nextInnerName() {
             tags.append((name, try string("\(field).\(name)")))
         }
         return tags

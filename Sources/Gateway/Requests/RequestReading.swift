@@ -163,11 +163,11 @@ extension Query {
     /// The parameter `wait`: how long the request may wait for news.
     func wait() throws(Problem) -> Duration? {
         guard let text = try single("wait") else { return nil }
-        guard let wait = Duration(text: text), wait <= Gateway.longestWait else {
+        guard let wait = Duration(text: text), wait <= GatewaySettings.longestWait else {
             throw .invalidRequest(
                 field: "wait",
                 reason: "wait must be a duration such as 500ms, 30s or 2m, at most "
-                    + "\(Gateway.longestWait.text)."
+                    + "\(GatewaySettings.longestWait.text)."
             )
         }
         return wait
@@ -177,11 +177,25 @@ extension Query {
     func timeout(standard: Duration) throws(Problem) -> Duration {
         try allow("timeout")
         guard let text = try single("timeout") else { return standard }
-        return try SendRequest.timeout(text)
+        return try Duration.timeout(text)
     }
 }
 
 extension Duration {
+    private static let timeouts = Duration.milliseconds(1) ... .seconds(60)
+
+    /// Reads the `timeout` of a request.
+    static func timeout(_ text: String) throws(Problem) -> Duration {
+        guard let timeout = Duration(text: text), timeouts.contains(timeout) else {
+            throw .invalidRequest(
+                field: "timeout",
+                reason: "timeout must be a duration such as 500ms or 10s, from "
+                    + "\(timeouts.lowerBound.text) to \(timeouts.upperBound.text)."
+            )
+        }
+        return timeout
+    }
+
     /// Reads a duration within a range; a refusal shows `example`.
     static func read(
         _ text: String,
@@ -221,5 +235,22 @@ extension FixedWidthInteger {
             return nil
         }
         self.init(text)
+    }
+}
+
+extension HeaderFields {
+    /// Whether `Accept` names `text/html`, as that of browsers does (RFC 9110 §12.5.1).
+    var acceptsHTML: Bool {
+        values(of: "Accept").contains { field in
+            field.parts(separatedBy: ",").contains { range in
+                let parts = range.parts(separatedBy: ";").map { part in
+                    String(part.filter { $0 != " " && $0 != "\t" }).lowercased()
+                }
+                let isRefused = parts.dropFirst().contains { part in
+                    part.hasPrefix("q=0") && part.dropFirst(3).allSatisfy { $0 == "0" || $0 == "." }
+                }
+                return parts.first == "text/html" && !isRefused
+            }
+        }
     }
 }

@@ -59,3 +59,13 @@ extension [UInt8] {
         return nil
     }
 }
+
+extension HeaderFields {
+    /// Names the member that this node has chosen for a request.
+    mutating func nameMember(_ member: String) { set("Pingd-Member", ViaName.token(of: member)) }
+
+    /// Names the third member in a response that has taken a detour.
+    mutating func nameDetour(through relay: String?) {
+        if let relay { set("Pingd-Detour", ViaName.token(of: relay)) }
+    }
+}

@@ -8,7 +8,6 @@ import Messaging
 
 /// A request to `POST /send`: a message, its recipients, and how far it is followed.
 struct SendRequest {
-    private static let timeouts = Duration.milliseconds(1) ... .seconds(60)
     private static let lifetimes = Duration.seconds(1) ... .seconds(7 * 24 * 3_600)
     private static let options: [String] = [
         "reliable", "timeout", "wait", "durable", "ttl", "follow", "topic",
@@ -165,7 +164,7 @@ struct SendRequest {
     ) throws(Problem) -> Bool {
         switch name {
         case "reliable": reliable = try bool()
-        case "timeout": timeout = try Self.timeout(try text())
+        case "timeout": timeout = try Duration.timeout(try text())
         case "wait":
             wait = Confirmation(rawValue: try text())
             guard wait != nil else {
@@ -186,17 +185,6 @@ struct SendRequest {
             throw .invalidRequest(field: "topic", reason: "topic must be \(TopicName.rule).")
         }
         return text
-    }
-
-    static func timeout(_ text: String) throws(Problem) -> Duration {
-        guard let timeout = Duration(text: text), timeouts.contains(timeout) else {
-            throw .invalidRequest(
-                field: "timeout",
-                reason: "timeout must be a duration such as 500ms or 10s, from "
-                    + "\(timeouts.lowerBound.text) to \(timeouts.upperBound.text)."
-            )
-        }
-        return timeout
     }
 
     /// Refuses options that contradict each other, and an empty payload that peers would drop.
@@ -306,5 +294,45 @@ extension Recipients {
             }
         guard members.contains(where: { $0.hasLanes && !snapshot.isLocal($0) }) else { return }
         throw .tooLargeToConfirm(limit: LaneLimits.messageBytes)
+    }
+}
+
+extension BodyReader {
+    /// Reads a name, a non-empty array of names, or a `MemberChoice`.
+    mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
+        guard try enterInnerObject() else { return .members(.named(try names(field))) }
+        var choice: MemberChoice?
+        while let name = try nextInnerName() {
+            guard try read(name, into: &choice) else {
+                throw .invalidRequest(
+                    field: field,
+                    reason: "Unknown field \"\(name)\" in \(field); use owner, near, service or "
+                        + "meta."
+                )
+            }
+        }
+        guard let choice else {
+            throw .invalidRequest(
+                field: field,
+                reason: "\(field) has no key; write {\"owner\":\"user-42\"}."
+            )
+        }
+        return .chosen(choice)
+    }
+
+    /// Reads the value of a member that chooses members; false for any other name.
+    mutating func read(_ name: String, into choice: inout MemberChoice?) throws(Problem) -> Bool {
+        guard name == "owner" || name == "near" || name == "service" || name == "meta" else {
+            return false
+        }
+        var next = choice.take() ?? MemberChoice()
+        switch name {
+        case "owner": try next.setKey(try string(name))
+        case "near": try next.setNearest(try unsigned(name))
+        case "service": try next.setService(try string(name))
+        default: for (tag, value) in try tags(name) { next.require(tag: tag, value) }
+        }
+        choice = next
+        return true
     }
 }

@@ -10,8 +10,6 @@ import Synchronization
 struct Failover: Sendable {
     /// The header with which a client keeps its requests at one instance.
     static let keyField: String = "Pingd-Key"
-    /// The header of a response that names the member.
-    static let memberField: String = "Pingd-Member"
 
     private let traffic: ServiceTraffic
     private let key: Ownership?

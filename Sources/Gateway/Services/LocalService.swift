@@ -22,7 +22,7 @@ final class LocalService: Sendable {
     }
 
     let definition: ServiceDefinition
-    let proxy: ProxyService
+    let proxy: ProxyBackend
     private let state: Mutex<State>
     private let logger: Logger
     private let whenChanged: @Sendable () -> Void
@@ -30,7 +30,7 @@ final class LocalService: Sendable {
     /// `whenChanged` runs on any thread after each change that the cluster must hear of.
     init(
         _ definition: ServiceDefinition,
-        proxy: ProxyService,
+        proxy: ProxyBackend,
         isDraining: Bool,
         logger: Logger,
         whenChanged: @escaping @Sendable () -> Void

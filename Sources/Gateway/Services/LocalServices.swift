@@ -26,10 +26,10 @@ final class LocalServices: Sendable {
     private let state = Mutex(State())
     private let editor: MetadataEditor
     /// Gives its limits and counts to the services; `nil` for a node that relays no requests.
-    private let proxy: ProxyService?
+    private let proxy: ProxyBackend?
     private let logger: Logger
 
-    init(editor: MetadataEditor, proxy: ProxyService?, logger: Logger) {
+    init(editor: MetadataEditor, proxy: ProxyBackend?, logger: Logger) {
         (self.editor, self.proxy, self.logger) = (editor, proxy, logger)
     }
 
@@ -161,20 +161,4 @@ enum ServiceCall {
         else { return nil }
         return (name, Array(body[end...]))
     }
-}
-
-/// The services of the configuration, which a reload may change.
-extension Gateway {
-    /// Replaces the node's services; returns why it keeps the former ones.
-    package func replaceServices(_ settings: ServiceSettings) -> String? {
-        do throws(Problem) {
-            try services.node?.localServices.adopt(settings)
-            return nil
-        } catch {
-            return error.body.detail
-        }
-    }
-
-    /// Takes the node's instances out, so that members send no more requests to them.
-    package func drainServices() async { await services.node?.localServices.drainAll() }
 }

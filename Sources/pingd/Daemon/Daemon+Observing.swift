@@ -27,16 +27,16 @@ extension Daemon {
             throw Self.failure(error)
         }
         let gatewaySettings: GatewaySettings = configuration.gatewaySettings
-        let services = GatewayServices(gatewaySettings, source: observer, parts, logger: logger)
+        let core = GatewayCore(gatewaySettings, source: observer, parts, logger: logger)
         whenListening()
         let gateway: Gateway
         do {
-            gateway = try Gateway.start(services)
+            gateway = try Gateway.start(core)
         } catch {
             throw StartFailure(error)
         }
         let tasks: [Task<Void, Never>] =
-            [Task { await observer.run(for: services) }, watchCertificate(of: gateway)]
+            [Task { await observer.run(for: core) }, watchCertificate(of: gateway)]
             + supervise(gateway, status: { status(of: observer) }, isAlive: { true })
         await attend(observer, gateway)
         for task in tasks { task.cancel() }

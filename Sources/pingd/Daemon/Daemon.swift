@@ -76,7 +76,7 @@ struct Daemon: Sendable {
         warnOfOversights()
     }
 
-    /// Starts the node with the gateway's services as its delegate, and then the listeners.
+    /// Starts the node with the gateway's core as its delegate, and then the listeners.
     private func start(_ journal: JournalStore?) async throws(StartFailure) -> (Node, Gateway) {
         try makeKeyring()
         var parts = GatewayParts(feed: try await makeFeed(journal))
@@ -89,11 +89,11 @@ struct Daemon: Sendable {
         parts.pingPong?.transcript = transcript
         var settings = configuration.nodeSettings
         settings.metricsFactory = parts.metrics
-        let (node, services) = try await awaitingAddress {
+        let (node, core) = try await awaitingAddress {
             [settings, parts] () async throws(StartFailure) in
             do throws(NodeStartError) {
                 return try await Node.start(settings, logger: logger) { node in
-                    GatewayServices(
+                    GatewayCore(
                         configuration.gatewaySettings,
                         source: node,
                         parts,
@@ -110,7 +110,7 @@ struct Daemon: Sendable {
             logger.info("DNS is listening", metadata: ["address": "\(dns.address)"])
         }
         do {
-            return (node, try startGateway(services))
+            return (node, try startGateway(core))
         } catch {
             await leave(node, within: .seconds(1))
             await node.shutdown()
@@ -119,9 +119,9 @@ struct Daemon: Sendable {
     }
 
     /// Starts the listeners, and the checks of the node's services.
-    private func startGateway(_ services: GatewayServices) throws(StartFailure) -> Gateway {
+    private func startGateway(_ core: GatewayCore) throws(StartFailure) -> Gateway {
         let gateway: Gateway
-        do { gateway = try Gateway.start(services) } catch { throw StartFailure(error) }
+        do { gateway = try Gateway.start(core) } catch { throw StartFailure(error) }
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
             return gateway
         }
@@ -139,9 +139,9 @@ struct Daemon: Sendable {
         )
     }
 
-    private func makeProxy() throws(StartFailure) -> ProxyService {
+    private func makeProxy() throws(StartFailure) -> ProxyBackend {
         do {
-            return try ProxyService(configuration.proxy, of: configuration.node.name)
+            return try ProxyBackend(configuration.proxy, of: configuration.node.name)
         } catch {
             throw StartFailure(
                 sentence: "cannot start a thread for the application: \(error) (--upstream)",

@@ -33,7 +33,7 @@ import Wire
         }
         let view = try MemberView(PushPull(join: false, nodes: entries), transport: .plain, at: 1)
         let station = try await Station.start("pingd")
-        let services = try #require(station.gateway.services.node)
+        let services = try #require(station.gateway.core.node)
         let own = try #require(station.node.snapshot.members.first)
         // A time in the future is recent on any machine.
         let since: Int64 = isSettled ? 0 : WallClock.microseconds / 1_000 + 3_600_000

@@ -37,7 +37,7 @@ package struct ProxySettings: Sendable, Equatable {
 }
 
 /// Serves calls that carry requests for the application beside this node.
-package final class ProxyService: Sendable {
+package final class ProxyBackend: Sendable {
 
     /// Fields that the request has from this node, or not at all.
     private static let replaced: [StaticString] = ["expect", "host"]
@@ -77,10 +77,10 @@ package final class ProxyService: Sendable {
     }
 
     /// Starts the same for the application of a service, with the same limits and counts.
-    func serving(_ address: UpstreamAddress, trust: ServerTrust?) throws(Errno) -> ProxyService {
+    func serving(_ address: UpstreamAddress, trust: ServerTrust?) throws(Errno) -> ProxyBackend {
         var settings = settings
         (settings.upstream, settings.trust) = (address, trust)
-        return try ProxyService(settings, of: name, counts: counts)
+        return try ProxyBackend(settings, of: name, counts: counts)
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.

@@ -13,14 +13,14 @@ import TLS
 /// A gateway without its listeners: the routes, and the delegate of its source of members.
 ///
 /// This type has what any source allows: the members, their history and their events.
-/// `NodeServices` has the rest if the source is a node, and `ObserverRoutes` if it is an observer.
-package final class GatewayServices: NodeDelegate {
+/// `NodeFeatures` has the rest if the source is a node, and `ObserverRoutes` if it is an observer.
+package final class GatewayCore: ObserverDelegate {
     let settings: GatewaySettings
     let logger: Logger
     let roster: Roster
     let admission: AccessControl
     /// `nil` if the source is no node.
-    let node: NodeServices?
+    let node: NodeFeatures?
     /// All routes of the API, the access policy, and the bodies of the server's own refusals.
     let routes: Router
     var feed: Feed { parts.feed }
@@ -41,15 +41,18 @@ package final class GatewayServices: NodeDelegate {
         (self.settings, self.parts, self.logger) = (settings, parts, logger)
         let (feed, history) = (parts.feed, parts.history)
         roster = Roster(source, history: history, search: settings.search, timeouts: parts.timeouts)
-        admission = AccessControl(AccessPolicy(settings, isUnix: settings.isUnix))
+        admission = AccessControl(
+            AccessPolicy(settings, isUnix: settings.isUnix),
+            prompt: DashboardPage.tokenPrompt
+        )
         memory = parts.hooks.journal.map { MemberMemory($0) }
         serviceEvents = ServiceEvents(feed: feed)
         let access = (source as? any ClusterNode).map { [roster] in NodeAccess($0, roster: roster) }
         node = access.map { [admission, server] in
-            NodeServices(settings, $0, parts, admission, server, logger: logger)
+            NodeFeatures(settings, $0, parts, admission, server, logger: logger)
         }
         observing = (source as? ClusterObserver).map { [roster, admission, server] in
-            ObserverRoutes($0, roster, parts, admission, server, version: settings.version)
+            ObserverRoutes($0, roster, history, feed, admission, server, version: settings.version)
         }
         history.connect(to: access?.node) { [topic = roster.topic] in topic.wake() }
 
@@ -67,13 +70,16 @@ package final class GatewayServices: NodeDelegate {
         HealthRoute(roster: roster, access: access, feed: feed).add(to: &routes)
         DashboardRoute().add(to: &routes)
         DescriptionRoute().add(to: &routes)
+        if node != nil || observing != nil {
+            BackupRoute(journal: parts.hooks.journal).add(to: &routes)
+        }
         node?.add(to: &routes)
         observing?.add(to: &routes)
         self.routes = routes
         methods = node?.methods(reading: routes) ?? [:]
     }
 
-    var history: MemberHistory { parts.history }
+    package var history: MemberHistory { parts.history }
     var dns: DNSServer? { parts.dns }
 
     /// Begins the work in the background, now that the API listens.

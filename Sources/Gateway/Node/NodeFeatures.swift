@@ -8,12 +8,12 @@ import Messaging
 import Serf
 
 /// The parts of a gateway that need a node: messages, calls, keys, the proxy and the diagnosis.
-final class NodeServices: Sendable {
+final class NodeFeatures: Sendable {
     let settings: GatewaySettings
     let access: NodeAccess
     let admission: AccessControl
     let proxyAdmission: AccessControl
-    let proxy: ProxyService?
+    let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
     let metadata: MetadataEditor
@@ -82,7 +82,15 @@ final class NodeServices: Sendable {
             admission: admission,
             version: settings.version
         )
-        diagnosis = DiagnosisRoutes(access, parts, outbox, counts: counts, settings)
+        diagnosis = DiagnosisRoutes(
+            access,
+            parts.history,
+            feed,
+            journal,
+            outbox,
+            counts: counts,
+            settings
+        )
     }
 
     func add(to routes: inout Router) {
@@ -119,7 +127,7 @@ final class NodeServices: Sendable {
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)
         SamplesRoute(sampler: sampler).add(to: &routes)
-        BackupRoute(journal: hooks.journal).add(to: &routes)
+        NodesRoute(access: access).add(to: &routes)
         WorkerRoute(work: .calls, broker: parts.calls).add(to: &routes)
         CallRoute(access: access, broker: parts.calls, admission: admission).add(to: &routes)
     }

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import Memberlist
+import ServiceRouting
+import TextForms
+
+/// Puts the state of an application into words.
+extension ServiceState {
+    /// Why the instance gets no requests; `nil` if it is healthy.
+    var reason: String? {
+        switch self {
+        case .healthy: nil
+        case .starting: "The first check has not ended."
+        case .draining: "The instance was taken out."
+        case .unknown: "The member announces a state that this pingd does not know."
+        case .failing(.refused): "The application does not accept connections."
+        case .failing(.timeout): "The application does not answer its check in time."
+        case .failing(.status(let code)): "The check gets the status \(code)."
+        case .failing(.broken): "The check gets no complete HTTP response."
+        }
+    }
+}
+
+extension InstanceBody {
+    init(_ instance: ServiceInstance) {
+        let reason: String? =
+            switch instance.member.state {
+            case .alive: instance.offer.state.reason
+            case .suspect: "The member does not answer."
+            case .dead: "The member is dead."
+            case .left: "The member has left."
+            }
+        self.init(
+            member: instance.member.name,
+            health: instance.health.rawValue,
+            since: Timestamp.rfc3339(unixMilliseconds: instance.sinceUnixMilliseconds),
+            reason: reason,
+            scheme: instance.offer.scheme.rawValue,
+            address: instance.address
+        )
+    }
+
+    /// The member and the reason, as one sentence of a list.
+    var sentence: String { "\(member): \(reason ?? "The instance is healthy.")" }
+}
+
+extension ServiceInstance {
+    /// When `health` began.
+    var sinceUnixMilliseconds: Int64 {
+        member.state == .alive ? offer.sinceUnixSeconds * 1_000 : member.sinceUnixMilliseconds
+    }
+
+    /// `endpoint` as `host:port`.
+    var address: String? { endpoint.map { HostPort.text(host: $0.host, port: $0.port) } }
+}
+
+extension ServiceBody {
+    init(_ service: Service) {
+        self.init(
+            name: service.name.text,
+            healthy: service.healthy.count,
+            instances: service.instances.map { InstanceBody($0) }
+        )
+    }
+}
+
+extension Service {
+    /// Instances that an error or a finding names.
+    static let namedInstances: Int = 20
+}
