@@ -33,168 +33,207 @@ func tests(_ name: String, _ uses: Target.Dependency..., data: [String] = []) ->
     .testTarget(name: name + "Tests", dependencies: ["TestSupport"] + uses, exclude: data)
 }
 
-/// Bytes, time and chance in; values out; none of these can name a socket.
-let core: [Target] = [
-    module("Determinism"),
-    module("TextForms"),
-    module("BoundedCollections", deque),
-    module("JSONText"),
-    module("Wire"),
-    module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
-    module("Membership", "Wire", "Determinism", "TextForms"),
-    module("LinkDiagnosis", "Determinism"),
-    module("Serf", "Wire", "JSONText", "Determinism"),
-    module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),
-    .target(
-        name: "Simulation",
-        dependencies: [
-            "Membership", "Serf", "Wire", "Determinism", "TextForms", "LinkDiagnosis", heap,
-        ]
-    ),
-    module("HTTP1", "Determinism", "TextForms"),
-    module("GatewayAPI", "JSONText", "TextForms"),
-    module("DNS", "TextForms"),
-    module("ServiceRouting", "Determinism", "TextForms"),
-    module("Counting"),
-    module("PrometheusText", coreMetrics),
+/// The targets by their folder in `Sources`; docs/ARCHITECTURE.md says what each is for.
+let sourceGroups: KeyValuePairs<String, [Target]> = [
+    "Basics": [
+        module("Determinism"),
+        module("TextForms"),
+        module("BoundedCollections", deque),
+        module("JSONText"),
+        module("Counting"),
+        module("PrometheusText", coreMetrics),
+    ],
+    "System": [
+        module("CLinux"),
+        module("CWatchdog"),
+        // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
+        module("COpenSSL"),
+        // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
+        system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
+        system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),
+        system("CYAML", "yaml-0.1", apt: "libyaml-dev"),
+        module("Reactor", "CLinux", "Determinism", heap),
+        module("YAMLText", "CYAML"),
+        module("Terminal", "CLinux", "TextForms", "JSONText"),
+    ],
+    "HTTP": [
+        module("HTTP1", "Determinism", "TextForms"),
+        module("TLS", "COpenSSL", "Reactor"),
+        module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
+        module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
+    ],
+    "Gossip": [
+        module("Wire"),
+        module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
+        module("Membership", "Wire", "Determinism", "TextForms"),
+        module("LinkDiagnosis", "Determinism"),
+        module("Serf", "Wire", "JSONText", "Determinism"),
+        module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),
+        .target(
+            name: "Simulation",
+            dependencies: [
+                "Membership", "Serf", "Wire", "Determinism", "TextForms", "LinkDiagnosis", heap,
+            ]
+        ),
+        module("MemberAddresses", "Wire", "Reactor"),
+        .target(
+            name: "Inspection",
+            dependencies: [
+                "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
+                "TextForms", "MemberAddresses",
+            ]
+        ),
+    ],
+    "Library": [
+        .target(
+            name: "Memberlist",
+            dependencies: [
+                "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText",
+                "Determinism",
+                "Reactor", "Counting", "TextForms", "LinkDiagnosis", logging, metrics, deque,
+                "MemberAddresses",
+            ]
+        ),
+        program("embedded-node", "Memberlist", logging, in: "Examples/embedded-node"),
+        program("calling-node", "Memberlist", logging, in: "Examples/calling-node"),
+        program("ping-pong", "Memberlist", logging, in: "Examples/ping-pong"),
+    ],
+    "Gateway": [
+        module("GatewayAPI", "JSONText", "TextForms"),
+        module("DNS", "TextForms"),
+        module("ServiceRouting", "Determinism", "TextForms"),
+        module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
+        .target(
+            name: "Gateway",
+            dependencies: [
+                "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
+                "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
+                "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections",
+                logging,
+                "LinkDiagnosis", "Inspection", "DNS", "ServiceRouting", deque,
+            ],
+            path: ".",
+            exclude: ["GatewayAPI", "Journal", "DNS", "ServiceRouting"],
+            plugins: ["EmbedFiles"]
+        ),
+    ],
+    "Programs": [
+        .executableTarget(
+            name: "pingd",
+            dependencies: [
+                "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
+                "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
+                "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
+                "Wire", "MemberAddresses", "ServiceRouting",
+            ]
+        ),
+        .executableTarget(
+            name: "pingctl",
+            dependencies: [
+                "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
+                "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
+                "ServiceRouting",
+                argumentParser,
+            ]
+        ),
+        program("pingsim", "Simulation", "TextForms", argumentParser),
+    ],
 ]
 
-let cLibraries: [Target] = [
-    module("CLinux"),
-    module("CWatchdog"),
-    // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
-    module("COpenSSL"),
-    // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
-    system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
-    system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),
-    system("CYAML", "yaml-0.1", apt: "libyaml-dev"),
-]
-
-/// Descriptors, threads, files.
-let edges: [Target] = [
-    module("Reactor", "CLinux", "Determinism", heap),
-    module("MemberAddresses", "Wire", "Reactor"),
-    module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
-    module("TLS", "COpenSSL", "Reactor"),
-    module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
-    module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
-    module("YAMLText", "CYAML"),
-    module("Terminal", "CLinux", "TextForms", "JSONText"),
-    .target(
-        name: "Inspection",
-        dependencies: [
-            "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-            "TextForms", "MemberAddresses",
-        ]
-    ),
-    .target(
-        name: "Memberlist",
-        dependencies: [
-            "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
-            "Reactor", "Counting", "TextForms", "LinkDiagnosis", logging, metrics, deque,
-            "MemberAddresses",
-        ]
-    ),
-    .target(
-        name: "Gateway",
-        dependencies: [
-            "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
-            "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections", logging,
-            "LinkDiagnosis", "Inspection", "DNS", "ServiceRouting", deque,
-        ],
-        plugins: ["EmbedFiles"]
-    ),
-]
-
-let embedFiles: Target =
-    .plugin(name: "EmbedFiles", capability: .buildTool(), path: "scripts/embedding")
-
-let programs: [Target] = [
-    .executableTarget(
-        name: "pingd",
-        dependencies: [
-            "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
-            "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
-            "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
-            "Wire", "MemberAddresses", "ServiceRouting",
-        ]
-    ),
-    .executableTarget(
-        name: "pingctl",
-        dependencies: [
-            "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
-            "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
+let testGroups: KeyValuePairs<String, [Target]> = [
+    "Basics": [
+        tests("Determinism"),
+        tests("TextForms", "TextForms"),
+        tests("BoundedCollections", "BoundedCollections"),
+        tests("JSONText", "JSONText"),
+        tests("Counting", "Counting"),
+        tests("PrometheusText", "PrometheusText"),
+    ],
+    "System": [
+        tests("Reactor", "Reactor")
+    ],
+    "HTTP": [
+        module("HTTPVectors"),
+        tests("HTTP1", "HTTP1", "HTTPVectors", data: ["Vectors"]),
+        tests("TLS", "TLS"),
+        tests("HTTPServer", "HTTPServer", "HTTPVectors"),
+        tests("HTTPClient", "HTTPClient", "HTTPServer"),
+    ],
+    "Gossip": [
+        module("CapturedVectors", "Wire"),
+        tests("Wire", "Wire", "CapturedVectors"),
+        tests("WireSecurity", "WireSecurity", "CapturedVectors"),
+        tests("Membership", "Membership", "CapturedVectors"),
+        tests("LinkDiagnosis", "LinkDiagnosis"),
+        tests("Serf", "Serf", "CapturedVectors"),
+        tests("Messaging", "Messaging"),
+        tests("Lane", "Messaging", "WireSecurity", "CapturedVectors"),
+        tests("Simulation", "Simulation"),
+        tests("Inspection", "Inspection", "CapturedVectors"),
+    ],
+    "Library": [
+        tests("Memberlist", "TestNodes", "CapturedVectors"),
+        tests("Example", "embedded-node", "calling-node", "ping-pong", "pingd"),
+    ],
+    "Gateway": [
+        program("journal-writer", "Journal", "Reactor", "Determinism", in: "JournalWriter"),
+        tests("DNS", "DNS"),
+        tests("ServiceRouting", "ServiceRouting"),
+        tests("Journal", "Journal", "journal-writer"),
+        tests("Gateway", "Gateway", "TestNodes"),
+    ],
+    "Programs": [
+        tests("pingd", "pingd"),
+        tests("pingctl", "pingctl"),
+        tests("pingsim", "pingsim"),
+    ],
+    "Project": [
+        tests(
+            "Fuzz",
+            "WireSecurity",
+            "Messaging",
+            "HTTPServer",
+            "GatewayAPI",
+            "DNS",
+            "Inspection",
+            "LinkDiagnosis",
             "ServiceRouting",
-            argumentParser,
-        ]
-    ),
-    program("pingsim", "Simulation", "TextForms", argumentParser),
-    program("embedded-node", "Memberlist", logging, in: "Sources/Examples/embedded-node"),
-    program("calling-node", "Memberlist", logging, in: "Sources/Examples/calling-node"),
-    program("ping-pong", "Memberlist", logging, in: "Sources/Examples/ping-pong"),
+            data: ["Cases"]
+        ),
+        tests("Released", "TestNodes", "pingd", "pingctl"),
+        tests("Tidy"),
+        tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),
+        tests("Interop", "TestNodes", "HTTPVectors", "Inspection", data: ["Pages"]),
+    ],
+    "Support": [
+        module("TestSupport", "Determinism", "Reactor", "TLS", logging),
+        // Apart from `TestSupport`, so that a change of the library does not rebuild every test.
+        module("TestNodes", "TestSupport", "Memberlist"),
+    ],
+]
+
+let benchmarks: [Target] = [
     benchmark("codec", "Membership", "Wire", "Determinism"),
     benchmark("http1", "HTTP1", "Determinism"),
     benchmark("journal", "Journal"),
     benchmark("lane", "Messaging", "WireSecurity", "Wire", "Determinism"),
 ]
 
-let testing: [Target] = [
-    module("TestSupport", "Determinism", "Reactor", "TLS", logging, in: "Tests/TestSupport"),
-    // Apart from `TestSupport`, so that a change of the library does not rebuild every test.
-    module("TestNodes", "TestSupport", "Memberlist", in: "Tests/TestNodes"),
-    module("CapturedVectors", "Wire", in: "Tests/CapturedVectors"),
-    module("HTTPVectors", in: "Tests/HTTPVectors"),
-    program("journal-writer", "Journal", "Reactor", "Determinism", in: "Tests/JournalWriter"),
+let embedFiles: Target =
+    .plugin(name: "EmbedFiles", capability: .buildTool(), path: "scripts/embedding")
 
-    tests("Determinism"),
-    tests("TextForms", "TextForms"),
-    tests("BoundedCollections", "BoundedCollections"),
-    tests("JSONText", "JSONText"),
-    tests("Wire", "Wire", "CapturedVectors"),
-    tests("WireSecurity", "WireSecurity", "CapturedVectors"),
-    tests("Membership", "Membership", "CapturedVectors"),
-    tests("LinkDiagnosis", "LinkDiagnosis"),
-    tests("Serf", "Serf", "CapturedVectors"),
-    tests("Messaging", "Messaging"),
-    tests("Lane", "Messaging", "WireSecurity", "CapturedVectors"),
-    tests("Simulation", "Simulation"),
-    tests("HTTP1", "HTTP1", "HTTPVectors", data: ["Vectors"]),
-    tests("DNS", "DNS"),
-    tests("ServiceRouting", "ServiceRouting"),
-    tests("Counting", "Counting"),
-    tests("PrometheusText", "PrometheusText"),
-    tests("Reactor", "Reactor"),
-    tests("Journal", "Journal", "journal-writer"),
-    tests("TLS", "TLS"),
-    tests("HTTPServer", "HTTPServer", "HTTPVectors"),
-    tests("HTTPClient", "HTTPClient", "HTTPServer"),
-    tests("Inspection", "Inspection", "CapturedVectors"),
-    tests("Memberlist", "TestNodes", "CapturedVectors"),
-    tests("Gateway", "Gateway", "TestNodes"),
-    tests("pingd", "pingd"),
-    tests("pingctl", "pingctl"),
-    tests("pingsim", "pingsim"),
-    tests("Example", "embedded-node", "calling-node", "ping-pong", "pingd"),
-    tests(
-        "Fuzz",
-        "WireSecurity",
-        "Messaging",
-        "HTTPServer",
-        "GatewayAPI",
-        "DNS",
-        "Inspection",
-        "LinkDiagnosis",
-        "ServiceRouting",
-        data: ["Cases"]
-    ),
-    tests("Released", "TestNodes", "pingd", "pingctl"),
-    tests("Tidy"),
-    tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),
-    tests("Interop", "TestNodes", "HTTPVectors", "Inspection", data: ["Pages"]),
-]
+/// Puts each target into the folder of its group.
+func targets(of groups: KeyValuePairs<String, [Target]>, in root: String) -> [Target] {
+    for (group, targets) in groups {
+        for target in targets { target.path = "\(root)/\(group)/\(target.path ?? target.name)" }
+    }
+    return groups.flatMap(\.value)
+}
 
-for target in core + edges + programs + testing {
+let sources: [Target] = targets(of: sourceGroups, in: "Sources")
+let testing: [Target] = targets(of: testGroups, in: "Tests")
+
+for target in sources + benchmarks + testing where target.type != .system {
     target.swiftSettings = [
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("InternalImportsByDefault"),
@@ -223,6 +262,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
     ],
-    targets: core + cLibraries + edges + programs + builtForTests + [embedFiles],
+    targets: sources + benchmarks + builtForTests + [embedFiles],
     swiftLanguageModes: [.v6]
 )

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Writes the first corpus of a fuzzer: inputs made of the golden vectors in Tests/Vectors, and of
-those of HTTP/1.1 in Tests/HTTP1Tests/Vectors.
+those of HTTP/1.1 in Tests/HTTP/HTTP1Tests/Vectors.
 
 Usage: seeds.py TARGET DIRECTORY
 """
@@ -104,7 +104,7 @@ def decrypt():
 
 def requests():
     """The request blocks; the README beside the vectors says how they are written."""
-    for file in sorted((TESTS / "HTTP1Tests" / "Vectors").glob("*.md")):
+    for file in sorted((TESTS / "HTTP" / "HTTP1Tests" / "Vectors").glob("*.md")):
         text = file.read_text(encoding="utf-8")
         for block in re.findall(r"^```request\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
             lines = re.sub(r"(?<!\\)\\\n", "\0", block).replace("\n", "\r\n")
@@ -133,8 +133,8 @@ def http():
 
 
 def responses():
-    """What servers say in Tests/HTTP1Tests/ResponseCase.swift."""
-    text = (TESTS / "HTTP1Tests" / "ResponseCase.swift").read_text(encoding="utf-8")
+    """What servers say in Tests/HTTP/HTTP1Tests/ResponseCase.swift."""
+    text = (TESTS / "HTTP" / "HTTP1Tests" / "ResponseCase.swift").read_text(encoding="utf-8")
     for line in re.sub(r"\\#\n +", "", text).splitlines():
         parts = line.strip().split(" » ")
         if len(parts) == 3:

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Leases messages to consumers, and ends the leases.
+///
+/// `GatewayMessages/Inbox/ConsumerQueue` performs these operations.
+extension JournalOperation {
+    /// Leases the next messages of the inbox to a named consumer.
+    ///
+    /// Every consumer gets every message; clients that ask under one name share the messages. A
+    /// message that is not acknowledged within `duration` is leased again, and becomes a dead
+    /// letter after `JournalLimits.deliveryAttempts`. The answer ends after `limit` messages, or
+    /// with the message whose payload reaches `payloadBytes`. A new consumer begins at `start`, and
+    /// keeps its `topics`. Without `pings`, the pings and pongs that the consumer passes are not
+    /// leased to it later.
+    package static func lease(
+        to name: String,
+        from start: ConsumerStart = .oldest,
+        topics: [String] = [],
+        limit: Int,
+        payloadBytes: Int,
+        for duration: Duration,
+        pings: Bool = true
+    ) -> Self where Answer == LeaseAnswer {
+        let topics = Set(topics).sorted()
+        return .writing(bytes: name.utf8.count) { journal throws(StorageFailure) in
+            let known = journal.index(ofConsumer: name)
+            if let own = known.map({ journal.state.consumers[$0].topics }) {
+                guard topics.isEmpty || topics == own else { return .otherTopics(own) }
+            } else if journal.state.consumers.count >= journal.limits.consumers {
+                return .tooManyConsumers(limit: journal.limits.consumers)
+            }
+            let index =
+                if let known { known } else {
+                    try journal.addConsumer(name, of: topics, from: start)
+                }
+            var leasing = Leasing(
+                index: index,
+                room: Amount(messages: limit, bytes: payloadBytes),
+                ends: journal.state.clock.after(duration)
+            )
+            return .leased(try leasing.run(withPings: pings, in: &journal))
+        }
+    }
+
+    /// Marks messages as done, also those whose lease has expired.
+    ///
+    /// The answer names the messages that the consumer did not hold: acknowledged before, dead,
+    /// reported as lost, or never leased to it.
+    package static func acknowledge(_ sequences: [UInt64], by name: String) -> Self
+    where Answer == [UInt64] {
+        .writing(bytes: 8 * sequences.count) { journal throws(StorageFailure) in
+            guard let index = journal.index(ofConsumer: name) else { return sequences }
+            journal.state.consumers[index].idleSince = journal.now
+            var unknown: [UInt64] = []
+            for run in sequences.runs {
+                let held = try journal.removeLeases(within: run, of: index).map(\.numbers)
+                for numbers in held { try journal.review(numbers) }
+                unknown += run.elements(outside: held)
+            }
+            return unknown
+        }
+    }
+
+    /// Ends leases whose client left before it got the messages: they are leased again at once,
+    /// and these leases do not count as attempts.
+    ///
+    /// A later attempt stays leased. The answer is the number of messages whose leases have ended.
+    package static func takeBack(_ lease: Lease, of name: String) -> Self where Answer == Int {
+        let given = LeasedRange.ranges(of: lease.entries, ends: 0)
+        return .writing(bytes: 32 * given.count) { journal throws(StorageFailure) in
+            guard let index = journal.index(ofConsumer: name) else { return 0 }
+            var ended = 0
+            for range in given {
+                for var held in try journal.removeLeases(within: range.numbers, of: index) {
+                    if held.attempt == range.attempt {
+                        (held.attempt, held.ends) = (held.attempt - 1, journal.now)
+                        ended += held.numbers.count
+                    }
+                    try journal.addLease(held, to: index)
+                }
+            }
+            return ended
+        }
+    }
+}
+
+/// Messages that one consumer may work on; others of its name do not get them before the lease
+/// expires.
+package struct Lease: Equatable, Sendable {
+    package struct Entry: Equatable, Sendable {
+        package var sequence: UInt64
+        /// 1 for a message that is leased for the first time.
+        package var attempt: Int
+        package var message: JournalMessage
+    }
+
+    package init() {}
+
+    package var entries: [Entry] = []
+    /// Messages that the inbox deleted before the consumer acknowledged them.
+    package var lost: UInt64 = 0
+    /// Messages that became dead letters, because they had been leased too often.
+    package var dead: Int = 0
+    /// Messages of the inbox that were not leased to this consumer yet.
+    package var behind: UInt64 = 0
+    /// If `entries` is empty: how long until the consumer's next lease expires.
+    package var again: Duration?
+}
+
+/// The answer to a consumer that asks for messages.
+package enum LeaseAnswer: Equatable, Sendable {
+    case leased(Lease)
+    /// The name is new, and there are `limit` consumers already.
+    case tooManyConsumers(limit: Int)
+    /// The consumer was created with these topics, and not with those of the request.
+    case otherTopics([String])
+}
+
+/// Puts one lease together.
+private struct Leasing {
+    /// Messages that one lease turns into dead letters; the next lease continues with the others.
+    private static let deadAtOnce: Int = 1_000
+
+    /// The place of the consumer in `JournalState.consumers`.
+    let index: Int
+    /// The messages and the bytes of payload that the lease still takes.
+    var room: Amount
+    /// When the lease expires, in the journal's time.
+    let ends: Int64
+    private var lease: Lease = Lease()
+
+    init(index: Int, room: Amount, ends: Int64) {
+        (self.index, self.room, self.ends) = (index, room, ends)
+    }
+
+    private var isFull: Bool { room.messages <= 0 || room.bytes <= 0 }
+
+    mutating func run(withPings: Bool, in journal: inout JournalTransaction)
+        throws(StorageFailure) -> Lease
+    {
+        try choosePings(withPings, in: &journal)
+        try leaseExpired(in: &journal)
+        let isSorted = lease.entries.isEmpty
+        try leaseNew(in: &journal)
+        if !isSorted { lease.entries.sort { $0.sequence < $1.sequence } }
+        journal.state.consumers[index].idleSince = journal.now
+        lease.lost += journal.state.consumers[index].tell(at: journal.now)
+        lease.behind = journal.behind(journal.state.consumers[index])
+        if lease.entries.isEmpty, let first = try journal.firstLease(of: index) {
+            lease.again = .milliseconds(max(0, first.ends - journal.now))
+        }
+        return lease
+    }
+
+    /// Has the consumer leave pings out from now on, or get those from its position on.
+    private mutating func choosePings(_ isWanted: Bool, in journal: inout JournalTransaction)
+        throws(StorageFailure)
+    {
+        let (consumer, pings) = (journal.state.consumers[index], journal.state.pings)
+        guard isWanted, consumer.topics.isEmpty else {
+            return journal.state.consumers[index].pings = nil
+        }
+        if let count = consumer.pings {
+            lease.lost += pings.forgotten(after: count)
+            return journal.state.consumers[index].pings = max(count, pings.forgotten)
+        }
+        // Counts rows, but only when a consumer is new or changes its mind, and a small room.
+        let row = try journal.connection.row(
+            "SELECT count(*) FROM ping WHERE sequence >= ?",
+            [.number(consumer.next)]
+        )
+        journal.state.consumers[index].pings = pings.received - (try row?.number(0) ?? 0)
+    }
+
+    /// Leases again what was not acknowledged in time, beginning with what expired first.
+    private mutating func leaseExpired(in journal: inout JournalTransaction) throws(StorageFailure)
+    {
+        // Added at the end: a lease of no duration would be found expired again.
+        var renewed: [LeasedRange] = []
+        while !isFull, lease.dead < Self.deadAtOnce, let range = try journal.firstLease(of: index),
+            range.ends <= journal.now
+        {
+            let isDead = range.attempt >= journal.limits.deliveryAttempts
+            let size = isDead ? Amount(messages: Self.deadAtOnce, bytes: 8 << 20) : room
+            let (entries, numbers) = try journal.messages(of: range, size)
+            _ = try journal.removeLeases(within: numbers, of: index)
+            let lost = numbers.count - entries.count
+            lease.lost += UInt64(lost)
+            if !range.arePings { journal.state.consumers[index].lose(lost, at: journal.now) }
+            guard isDead else {
+                renewed += add(entries, attempt: range.attempt + 1)
+                continue
+            }
+            let name = journal.state.consumers[index].name
+            for entry in entries {
+                try journal.addDeadLetter(entry, of: name, attempts: range.attempt)
+            }
+            lease.dead += entries.count
+            try journal.review(numbers)
+        }
+        for range in renewed { try journal.addLease(range, to: index) }
+    }
+
+    /// Leases messages that the consumer has not had yet.
+    private mutating func leaseNew(in journal: inout JournalTransaction) throws(StorageFailure) {
+        let consumer = journal.state.consumers[index]
+        room.messages = min(room.messages, journal.limits.leasesPerConsumer - consumer.leases)
+        guard !isFull else { return }
+        let page = try journal.page(
+            from: consumer.next,
+            room,
+            pings: consumer.pings != nil,
+            topics: consumer.topics
+        )
+        let ranges = add(page.entries, attempt: 1)
+        for range in ranges {
+            try journal.addLease(range, to: index)
+            if range.arePings {
+                journal.state.consumers[index].pings? += UInt64(range.numbers.count)
+            } else {
+                journal.state.consumers[index].waiting -= range.numbers.count
+            }
+        }
+        journal.state.consumers[index].next = page.next
+        for range in ranges where !range.arePings { try journal.noteFetch(of: range.numbers) }
+    }
+
+    /// Adds messages to the lease, and returns their ranges.
+    private mutating func add(_ entries: [JournalPage.Entry], attempt: Int) -> [LeasedRange] {
+        let leased = entries.map {
+            Lease.Entry(sequence: $0.sequence, attempt: attempt, message: $0.message)
+        }
+        let bytes = entries.reduce(0) { $0 + $1.message.payload.count }
+        room -= Amount(messages: entries.count, bytes: bytes)
+        if lease.entries.isEmpty { lease.entries = leased } else { lease.entries += leased }
+        return LeasedRange.ranges(of: leased, ends: ends)
+    }
+}
+
+extension ClosedRange<UInt64> {
+    /// The numbers that are in none of these parts, which are sorted.
+    fileprivate func elements(outside parts: [ClosedRange<UInt64>]) -> [UInt64] {
+        var (elements, next): ([UInt64], UInt64) = ([], lowerBound)
+        for part in parts {
+            elements += next..<part.lowerBound
+            next = part.upperBound + 1
+        }
+        return next > upperBound ? elements : elements + (next...upperBound)
+    }
+}
