@@ -103,17 +103,56 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("DNS", "TextForms"),
         module("ServiceRouting", "Determinism", "TextForms"),
         module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
+        // The layers of the API; each uses only earlier ones.
+        .target(
+            name: "GatewayRequests",
+            dependencies: [
+                "Determinism", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText", "Journal",
+                "Memberlist", "Reactor", "TLS", "TextForms",
+            ]
+        ),
+        .target(
+            name: "GatewayCluster",
+            dependencies: [
+                "GatewayRequests", "BoundedCollections", "Determinism", "GatewayAPI", "HTTP1",
+                "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist", "Messaging",
+                "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms", "Wire", deque,
+                logging,
+            ]
+        ),
+        .target(
+            name: "GatewayMessages",
+            dependencies: [
+                "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
+                "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
+                "Serf", "TextForms", "Wire", "WireSecurity", deque, logging,
+            ]
+        ),
+        .target(
+            name: "GatewayTraffic",
+            dependencies: [
+                "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
+                "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
+                "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", logging,
+            ]
+        ),
+        .target(
+            name: "GatewayHealth",
+            dependencies: [
+                "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "Determinism",
+                "GatewayAPI", "HTTP1", "HTTPServer", "Inspection", "JSONText", "Journal",
+                "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor", "ServiceRouting", "TLS",
+                "TextForms", "Wire", "WireSecurity", deque, logging,
+            ]
+        ),
         .target(
             name: "Gateway",
             dependencies: [
-                "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
-                "JSONText", "PrometheusText", "Reactor", "TLS", "WireSecurity", "Journal",
-                "Determinism", "Serf", "Wire", "Counting", "TextForms", "BoundedCollections",
-                logging,
-                "LinkDiagnosis", "Inspection", "DNS", "ServiceRouting", deque,
+                "GatewayCluster", "GatewayHealth", "GatewayMessages", "GatewayRequests",
+                "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText",
+                "Journal", "Memberlist", "Messaging", "PrometheusText", "Reactor", "Serf", "TLS",
+                "TextForms", "WireSecurity", logging,
             ],
-            path: ".",
-            exclude: ["GatewayAPI", "Journal", "DNS", "ServiceRouting"],
             plugins: ["EmbedFiles"]
         ),
     ],
@@ -121,7 +160,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         .executableTarget(
             name: "pingd",
             dependencies: [
-                "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
+                "Gateway", "GatewayHealth", "GatewayTraffic", "GatewayMessages", "GatewayCluster",
+                "GatewayRequests", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
                 "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
                 "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
                 "Wire", "MemberAddresses", "ServiceRouting",

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
+package import GatewayTraffic
 
 /// The tags of the configuration, which a reload may change.
 extension Gateway {

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayCluster
+import GatewayMessages
+package import GatewayRequests
+import GatewayTraffic
 import HTTP1
 import HTTPServer
 import Logging

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayHealth
+import GatewayMessages
+package import GatewayRequests
+import GatewayTraffic
 import HTTP1
 import HTTPServer
 import Journal

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayCluster
+import GatewayHealth
+package import GatewayMessages
+package import GatewayTraffic
 package import Journal
 package import Memberlist
 package import PrometheusText

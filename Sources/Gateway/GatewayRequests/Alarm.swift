@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 import Reactor
 import Synchronization
 
@@ -10,11 +10,13 @@ import Synchronization
 /// thousands of deadlines.
 ///
 /// Calls, consumers, the outbox and the history end what expires with it.
-final class Alarm: Sendable {
+package final class Alarm: Sendable {
     private let next = Mutex(Instant.distantFuture)
 
+    package init() {}
+
     /// Runs `action` at `time`, unless the alarm is set to an earlier time.
-    func set(to time: Instant, _ action: @escaping @Sendable () async -> Void) {
+    package func set(to time: Instant, _ action: @escaping @Sendable () async -> Void) {
         let isEarliest = next.withLock { next in
             guard time < next else { return false }
             next = time

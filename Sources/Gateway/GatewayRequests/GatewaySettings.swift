@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Reactor
 package import TLS
 import TextForms
@@ -9,9 +9,9 @@ import TextForms
 /// How a gateway serves a node over HTTP.
 package struct GatewaySettings: Sendable {
     /// How many HTTP threads a gateway may have.
-    static let threadRange = 1...64
+    package static let threadRange = 1...64
     /// The longest time that a request may wait for news.
-    static let longestWait: Duration = .seconds(300)
+    package static let longestWait: Duration = .seconds(300)
 
     package enum Listen: Sendable, Equatable {
         /// `host` is an IP literal without brackets; port 0 lets the system choose.
@@ -67,7 +67,7 @@ package struct GatewaySettings: Sendable {
     package init(version: String) { self.version = version }
 
     /// Whether the API listens on a unix socket.
-    var isUnix: Bool { listen.isUnix }
+    package var isUnix: Bool { listen.isUnix }
 }
 
 extension GatewaySettings.Listen {
@@ -135,7 +135,7 @@ package struct GatewayLimits: Equatable, Sendable {
         bodyBytes = own.bodyBytes
     }
 
-    func apply(to settings: inout ServerSettings) {
+    package func apply(to settings: inout ServerSettings) {
         settings.connections = connections
         settings.connectionsPerAddress = connectionsPerAddress
         settings.limits.headTime = headerTimeout
@@ -175,7 +175,7 @@ package enum GatewayStartError: Error, Equatable, Sendable {
     /// The listener for applications has this error, and not that of the API.
     indirect case ofProxy(GatewayStartError)
 
-    init(_ error: ServerStartError) {
+    package init(_ error: ServerStartError) {
         self =
             switch error {
             case .addressInUse(let address): .addressInUse(address)
@@ -255,7 +255,7 @@ package struct Retention: Equatable, Sendable {
     /// For members that left.
     package var left = Duration.seconds(24 * 3_600)
     /// How long a removed member stays hidden; longer than the node's own table has it.
-    static let removed = Duration.seconds(24 * 3_600)
+    package static let removed = Duration.seconds(24 * 3_600)
 
     package init() {}
 }

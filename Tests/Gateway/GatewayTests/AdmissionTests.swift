@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
 
 /// Who may ask.
 @Suite(.scoped) struct AdmissionTests {

@@ -6,8 +6,6 @@ import Journal
 import TestSupport
 import Testing
 
-@testable import Gateway
-
 /// `GET /backup`, and a data directory that is not there any more.
 @Suite(.scoped) struct BackupRouteTests {
     private func with(

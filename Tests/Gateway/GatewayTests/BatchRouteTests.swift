@@ -9,7 +9,7 @@ import TestNodes
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Journal
 @testable import Memberlist
 

@@ -5,7 +5,6 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
 @testable import Memberlist
 
 /// `POST /broadcast` over a real socket.

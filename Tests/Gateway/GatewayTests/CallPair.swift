@@ -4,7 +4,7 @@ import Dispatch
 import Messaging
 import Synchronization
 
-@testable import Gateway
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// Carries calls between a gateway and a proxy's desk as a lane does: pieces of 64 KiB, 256 KiB of

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Memberlist
 @testable import Messaging
 

@@ -5,7 +5,8 @@ import Messaging
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Journal
 @testable import Memberlist
 

@@ -6,7 +6,7 @@ import Journal
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 
 /// Named consumers of a journal's inbox, over HTTP.
 @Suite(.scoped) struct ConsumerTests {

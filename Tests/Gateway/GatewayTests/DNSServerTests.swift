@@ -8,7 +8,8 @@ import TestSupport
 import Testing
 
 @testable import DNS
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// The DNS listener over real sockets, before a node that answers as the test says.

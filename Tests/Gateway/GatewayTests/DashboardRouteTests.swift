@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import WireSecurity
 
-@testable import Gateway
+@testable import GatewayRequests
 
 /// `GET /`, the page and the fields around it.
 ///

@@ -6,7 +6,8 @@ import TestNodes
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
 @testable import Journal
 
 /// `pingd.deliver-next` between real nodes.

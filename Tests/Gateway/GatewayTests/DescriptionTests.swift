@@ -11,7 +11,9 @@ import ServiceRouting
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `openapi.yaml` and the gateway agree.

@@ -5,7 +5,6 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
 @testable import Memberlist
 
 /// What Prometheus gets from `GET /sd/prometheus`, over a real socket.

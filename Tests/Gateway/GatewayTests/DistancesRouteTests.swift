@@ -8,7 +8,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `GET /coordinates`, `GET /rtt`, and members that are chosen by nearness.

@@ -10,7 +10,8 @@ import TestNodes
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
 @testable import Journal
 
 /// Messages that are kept: in the outbox of one real node, and in the inbox of another.

@@ -8,6 +8,8 @@ import Testing
 import Wire
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
 @testable import Memberlist
 
 /// User events between pingd nodes, over absences and restarts of either side.

@@ -8,7 +8,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `GET /events` over a real socket.

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
 
 /// What holds for every operation of `openapi.yaml`, so that a new one cannot be left out.
 @Suite(.scoped) struct EveryRouteTests {

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
 @testable import Memberlist
 
 /// `POST /members/{name}/forget`, over a real socket.

@@ -4,7 +4,8 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `GET /history` and what `GET /members` shows of former members, over a real socket.

@@ -9,7 +9,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Memberlist
 
 /// `Idempotency-Key`: said twice, done once.

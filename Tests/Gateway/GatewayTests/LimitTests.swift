@@ -4,7 +4,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 
 /// A limit that is hit is answered as the API says, and counted.
 @Suite(.scoped) struct LimitTests {

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
 @testable import Memberlist
 
 /// Members that are chosen by a service, by tags and by a key, in each route that takes a choice.

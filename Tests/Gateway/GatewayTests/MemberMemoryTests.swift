@@ -5,7 +5,7 @@ import Memberlist
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
 
 /// What the journal keeps of the members for the next start.
 @Suite(.scoped) struct MemberMemoryTests {

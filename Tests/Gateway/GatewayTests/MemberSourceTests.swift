@@ -7,6 +7,9 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// A gateway whose members come from something that is no node.

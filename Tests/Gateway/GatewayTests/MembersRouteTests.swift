@@ -5,7 +5,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// What `GET /members` shows, over a real socket.

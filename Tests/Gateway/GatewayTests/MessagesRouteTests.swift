@@ -3,8 +3,8 @@
 import TestSupport
 import Testing
 
-@testable import Gateway
 @testable import GatewayAPI
+@testable import GatewayMessages
 @testable import Memberlist
 @testable import Messaging
 

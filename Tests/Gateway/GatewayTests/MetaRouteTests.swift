@@ -6,7 +6,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `/meta` over a real socket.

@@ -10,6 +10,8 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// What a real node serves, and what is written about it.

@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// `GET /metrics`, before a node that answers as the test says.

@@ -4,7 +4,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 @testable import Memberlist
 
 @Suite(.scoped) struct NearestNameTests {

@@ -12,6 +12,10 @@ import Testing
 import Wire
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayHealth
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// A gateway that observes real nodes; each test says when it looks.

@@ -4,7 +4,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 
 /// Web pages of `--http-origin` may use the API, and no others.
 @Suite(.scoped) struct OtherOriginTests {

@@ -4,7 +4,8 @@ import Memberlist
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
 @testable import Journal
 
 @Suite(.scoped) struct OutboxWindowTests {

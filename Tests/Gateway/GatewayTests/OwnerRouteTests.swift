@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
 @testable import Memberlist
 
 /// Who owns a key, and `/owner` over a real socket.

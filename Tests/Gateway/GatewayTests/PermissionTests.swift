@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
 
 /// Who may do what.
 @Suite(.scoped) struct PermissionTests {

@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// A gateway of node1 that is asked for what an application beside node2 says.

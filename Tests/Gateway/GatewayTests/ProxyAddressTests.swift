@@ -6,6 +6,9 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import HTTP1
 @testable import HTTPServer
 

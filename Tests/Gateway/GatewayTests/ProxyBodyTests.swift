@@ -11,7 +11,8 @@ import TLS
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// Bodies that are relayed both ways while they come.

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
 
 /// Applications that have an origin of their own (`--proxy-listen`).
 @Suite(.scoped) struct ProxyPlaceTests {

@@ -13,6 +13,8 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// Requests to the application beside a member.

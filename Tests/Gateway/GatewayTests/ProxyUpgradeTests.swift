@@ -9,7 +9,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// Connections through the proxy that go over to another protocol, such as WebSocket.

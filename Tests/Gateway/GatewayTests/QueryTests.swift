@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Memberlist
 
 /// `POST /queries/{name}` and the programs that answer, over real nodes.

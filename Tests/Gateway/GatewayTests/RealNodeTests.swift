@@ -8,6 +8,8 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// Two real nodes on loopback, the first of them offered over HTTP.

@@ -5,7 +5,7 @@ import Messaging
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Memberlist
 
 /// How far a message has come: in the answer, in `GET /send/{id}`, and as events.

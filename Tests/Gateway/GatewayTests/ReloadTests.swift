@@ -9,6 +9,8 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// What new settings do to the connections and requests that are open.

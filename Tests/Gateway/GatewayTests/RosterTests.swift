@@ -6,7 +6,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// What the API says before the node has found its cluster, and of members that it has forgotten.

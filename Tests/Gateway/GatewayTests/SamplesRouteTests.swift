@@ -5,7 +5,7 @@ import Reactor
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayHealth
 @testable import Memberlist
 
 /// `GET /samples`, and the samples behind it.

@@ -6,6 +6,7 @@ import Serf
 import Synchronization
 
 @testable import Gateway
+@testable import GatewayCluster
 @testable import Memberlist
 
 /// A node that answers as a test says.

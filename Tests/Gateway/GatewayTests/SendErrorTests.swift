@@ -5,7 +5,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// Every way in which `POST /send` says no, over a real socket.

@@ -5,7 +5,6 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
 @testable import Memberlist
 
 /// What `POST /send` makes of a message, over a real socket.

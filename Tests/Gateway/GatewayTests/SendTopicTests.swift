@@ -6,7 +6,6 @@ import Messaging
 import TestSupport
 import Testing
 
-@testable import Gateway
 @testable import Memberlist
 
 /// `topic` in `POST /send` and `POST /send/batch`.

@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayRequests
 @testable import Memberlist
 
 /// Tags of members of a Serf cluster, in `/members` and `/meta`.

@@ -6,6 +6,9 @@ import Synchronization
 import TestSupport
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
+@testable import GatewayRequests
 
 /// A gateway on a real socket, before a node that answers as the test says.
 struct ServedNode {

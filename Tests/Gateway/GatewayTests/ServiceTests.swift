@@ -11,6 +11,9 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayRequests
+@testable import GatewayTraffic
 
 extension Station {
     /// Gives the node the service `api`; by default only its first check runs.

@@ -12,6 +12,9 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Journal
 @testable import Memberlist
 

@@ -5,7 +5,8 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 
 /// Bodies that a lenient reader would take, or choke on (RFC 8259): each is 400, and says where.
 @Suite(.scoped) struct StrictBodyTests {

@@ -6,7 +6,8 @@ import JSONText
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayMessages
 
 /// Base64, timestamps, ids, patterns and metadata as text.
 @Suite(.scoped) struct TextFormTests {

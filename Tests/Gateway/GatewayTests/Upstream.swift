@@ -7,7 +7,6 @@ import Logging
 import Synchronization
 import TestSupport
 
-@testable import Gateway
 @testable import Memberlist
 
 /// An application that is asked through the proxy.

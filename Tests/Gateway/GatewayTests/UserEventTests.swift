@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 import Wire
 
-@testable import Gateway
+@testable import GatewayMessages
 @testable import Memberlist
 
 /// `POST /events/{name}`, and what members hear of it.

@@ -4,7 +4,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayMessages
+@testable import GatewayRequests
 
 @Suite(.scoped) struct WaiterTableTests {
     @Test func `a waiter gets its results in order, and none after the last`()

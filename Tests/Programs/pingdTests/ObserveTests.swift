@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import Gateway
+import GatewayHealth
 import Inspection
 import TestSupport
 import Testing

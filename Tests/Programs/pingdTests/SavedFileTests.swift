@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import Gateway
+import GatewayRequests
+import GatewayTraffic
 import Memberlist
 import TestSupport
 import Testing

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import Gateway
 import GatewayAPI
+import GatewayRequests
 import Logging
 import Memberlist
 import TestSupport

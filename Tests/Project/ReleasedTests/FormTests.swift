@@ -6,7 +6,8 @@ import ServiceRouting
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayHealth
+@testable import GatewayMessages
 
 /// Small forms that nodes and scripts of a released version read: tags, entries and codes.
 @Suite(.scoped) struct FormTests {

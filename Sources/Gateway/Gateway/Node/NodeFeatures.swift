@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayCluster
+import GatewayHealth
+import GatewayMessages
+import GatewayRequests
+import GatewayTraffic
 import HTTPServer
 import Logging
 import Memberlist

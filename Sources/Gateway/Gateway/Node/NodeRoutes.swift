@@ -2,6 +2,11 @@
 
 import Counting
 import GatewayAPI
+import GatewayCluster
+import GatewayHealth
+import GatewayMessages
+import GatewayRequests
+import GatewayTraffic
 import HTTP1
 import HTTPServer
 import JSONText

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayCluster
+import GatewayRequests
+import GatewayTraffic
 import HTTPServer
 import Memberlist
 import TextForms

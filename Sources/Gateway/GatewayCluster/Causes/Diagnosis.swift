@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import LinkDiagnosis
-import Memberlist
+package import LinkDiagnosis
+package import Memberlist
 import TextForms
 
 /// Why a member is in trouble, and what to do, in words.
-struct Diagnosis: Equatable, Sendable {
-    let cause: MemberCause
+package struct Diagnosis: Equatable, Sendable {
+    package let cause: MemberCause
     /// Follows `db-1 is dead: `, so it begins in lower case and has no full stop.
-    let reason: String
+    package let reason: String
     /// What to do, as one sentence.
-    let advice: String
+    package let advice: String
 
-    init(_ cause: MemberCause, reason: String, advice: String) {
+    package init(_ cause: MemberCause, reason: String, advice: String) {
         self.cause = cause
         self.reason = reason
         self.advice = advice
@@ -29,7 +29,7 @@ struct Diagnosis: Equatable, Sendable {
     /// Puts a known cause into words.
     ///
     /// `observations` may add the other address of a member, and `figures` what was measured.
-    init(
+    package init(
         _ cause: MemberCause,
         of member: String,
         at address: String,
@@ -163,7 +163,7 @@ extension MemberCause {
     }
 
     /// What to do about a fault on `way`, such as "the way between a and b".
-    func networkAdvice(_ way: String) -> String {
+    package func networkAdvice(_ way: String) -> String {
         switch self {
         case .udpBlocked: "Allow UDP to the gossip port in the firewalls on \(way)."
         case .tcpBlocked: "Allow TCP to the gossip port in the firewalls on \(way)."
@@ -185,7 +185,7 @@ extension MemberObservation {
     }
 
     /// Whether most members know the member itself by its name, and the address of the other node.
-    var vote: (isOwn: Bool, other: String)? {
+    package var vote: (isOwn: Bool, other: String)? {
         if case .nameVoted(let isOwn, _, _, let other) = fact { (isOwn, other) } else { nil }
     }
 
@@ -197,7 +197,7 @@ extension MemberObservation {
 
 extension [MemberObservation] {
     /// The members that have found this one silent, in the order in which they said so.
-    var witnesses: [String] {
+    package var witnesses: [String] {
         var names: [String] = []
         for observation in self {
             switch observation.fact {
@@ -213,7 +213,7 @@ extension [MemberObservation] {
 
 extension [String] {
     /// The first three names, as a sentence has them.
-    var inWords: String {
+    package var inWords: String {
         let shown = prefix(3)
         let more = count - shown.count
         if more > 0 { return shown.joined(separator: ", ") + " and \(more) more" }

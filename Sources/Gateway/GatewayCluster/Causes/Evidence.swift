@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
-import Memberlist
+package import GatewayAPI
+package import Memberlist
 
 /// Puts what led to a change of a member into words, for `GET /history`.
 extension EvidenceBody {
     /// Puts an observation into words: a sentence for each thing that was tried or heard.
-    static func describing(_ observation: MemberObservation) -> [EvidenceBody] {
+    package static func describing(_ observation: MemberObservation) -> [EvidenceBody] {
         let at = Timestamp.rfc3339(unixMilliseconds: observation.atUnixMilliseconds)
         return observation.fact.parts.map {
             EvidenceBody(at: at, kind: $0.kind, by: $0.by, result: $0.result, text: $0.text)

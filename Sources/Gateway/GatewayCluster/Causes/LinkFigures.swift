@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
-import LinkDiagnosis
+package import Determinism
+package import LinkDiagnosis
 
 /// What was measured on one or more links, for the sentences of a finding.
-struct LinkFigures: Sendable {
+package struct LinkFigures: Sendable {
     private var pings = PacketTally()
     private var segments = PacketTally()
     /// Whether the pings are one node's latest probes, and not those of trials.
@@ -18,16 +18,16 @@ struct LinkFigures: Sendable {
     /// How long the fault has lasted.
     private var age: Duration?
 
-    init() {}
+    package init() {}
 
-    init(_ record: LinkRecord, since: Instant?, probeTimeout: Duration, at now: Instant) {
+    package init(_ record: LinkRecord, since: Instant?, probeTimeout: Duration, at now: Instant) {
         (pings, areProbes) = (record.tally, true)
         (roundTrip, self.probeTimeout) = (record.roundTrip, probeTimeout)
         (restarts, outages) = (record.restarts.count(at: now), record.interruptions(at: now))
         age = since.map { now - $0 }
     }
 
-    init(_ trials: [LinkTrial], probeTimeout: Duration) {
+    package init(_ trials: [LinkTrial], probeTimeout: Duration) {
         self.probeTimeout = probeTimeout
         pings = trials.reduce(pings) { $0 + $1.small }
         segments = trials.reduce(segments) { $0 + $1.segments }
@@ -37,7 +37,7 @@ struct LinkFigures: Sendable {
     }
 
     /// Describes a fault without naming a member; begins in lower case, and has no full stop.
-    func words(for cause: MemberCause) -> String {
+    package func words(for cause: MemberCause) -> String {
         let time = age.map { " in \(Self.words(for: $0))" } ?? ""
         switch cause {
         case .lossy: return loss
@@ -96,7 +96,7 @@ struct LinkFigures: Sendable {
 
 extension LinkTrial {
     /// The measurements as a sentence of evidence.
-    func sentence(of link: Link) -> String {
+    package func sentence(of link: Link) -> String {
         func answered(_ tally: PacketTally) -> String {
             "\(tally.sent - tally.lost) of \(tally.sent)"
         }

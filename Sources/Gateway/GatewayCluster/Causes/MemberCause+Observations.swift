@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LinkDiagnosis
-import Memberlist
+package import LinkDiagnosis
+package import Memberlist
 
 /// Finds the cause of a trouble in what this node has observed of a member.
 extension MemberCause {
@@ -14,7 +14,7 @@ extension MemberCause {
     ///
     /// The newest observation that explains something counts: a machine may go off after its
     /// program has ended.
-    static func judge(_ observations: [MemberObservation]) -> MemberCause? {
+    package static func judge(_ observations: [MemberObservation]) -> MemberCause? {
         // A refutation shows that the member lives. What came before is then no more than a
         // missed ping.
         let refuted = observations.lastIndex { $0.fact == .refuted }

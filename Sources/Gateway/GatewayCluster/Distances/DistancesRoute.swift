@@ -2,8 +2,9 @@
 
 import FoundationEssentials
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
 import Messaging
 import Reactor
@@ -15,7 +16,7 @@ import Wire
 /// In a Serf cluster the members' coordinates tell the distance of any two
 /// (docs/serf-protocol.md §17). Elsewhere each node knows what it has measured, and other pingd
 /// nodes are asked for theirs.
-struct DistancesRoute: Sendable {
+package struct DistancesRoute: Sendable {
     /// How long another member may take to answer.
     private static let timeout = Duration.seconds(5)
     /// Bytes of another member's answer.
@@ -23,7 +24,9 @@ struct DistancesRoute: Sendable {
 
     let access: NodeAccess
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess) { self.access = access }
+
+    package func add(to router: inout Router) {
         // Two members may be asked, one after the other.
         let time = Self.timeout * 2 + .seconds(1)
         let deadline = Deadline(time, or: .nodeNotReached, cancelsWork: true)

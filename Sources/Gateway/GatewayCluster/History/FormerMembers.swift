@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
-import Memberlist
+import GatewayRequests
+package import Memberlist
 
 /// The members that died or left, for as long as operators may ask for them.
 ///
 /// The node's own table forgets them after some 30 s (protocol §8.7). With a member that an
 /// operator has removed, the opposite holds: the table may still have it, and it is not shown.
-struct FormerMembers: Sendable {
+package struct FormerMembers: Sendable {
     /// Members kept; above it the oldest go.
     static let limit = 10_000
 
-    enum Ending: CaseIterable {
+    package enum Ending: CaseIterable {
         case died, left
         /// An operator has removed the member.
         case removed
     }
 
     /// One of the members; an object, so that a copy of all entries costs little.
-    final class Entry: Sendable {
-        let member: Member
+    package final class Entry: Sendable {
+        package let member: Member
         /// Why the member died, as a `MemberCause`, if that is known.
         let cause: String?
-        let ending: Ending
+        package let ending: Ending
         /// When the member died, left or was removed, by the steady clock in milliseconds.
         let endedAt: Int64
 
@@ -130,7 +131,7 @@ struct FormerMembers: Sendable {
 
 extension Member {
     /// The same member, dead since that time in milliseconds since 1970.
-    func dead(since time: Int64) -> Member {
+    package func dead(since time: Int64) -> Member {
         Member(
             name: name,
             address: address,

@@ -38,12 +38,12 @@ struct HistoryLog: Sendable {
 }
 
 /// One entry of the history; an object, so that a copy of the log costs little.
-final class HistoryEntry: Sendable, Sized {
+package final class HistoryEntry: Sendable, Sized {
     let number: UInt64
     /// Milliseconds since 1970-01-01T00:00:00Z.
-    let at: Int64
+    package let at: Int64
     let type: HistoryType
-    let member: String
+    package let member: String
     private let content: Content
 
     private enum Content: Sendable {
@@ -87,7 +87,7 @@ final class HistoryEntry: Sendable, Sized {
     }
 
     /// About how many bytes its text has.
-    var size: Int {
+    package var size: Int {
         switch content {
         case .json(let bytes): bytes.count
         case .plain: 256 + 2 * member.utf8.count
@@ -99,7 +99,7 @@ final class HistoryEntry: Sendable, Sized {
 ///
 /// Changes of metadata are missing: some programs make one a second, which would leave no room for
 /// anything else.
-enum HistoryType: String, CaseIterable, Sendable {
+package enum HistoryType: String, CaseIterable, Sendable {
     case memberJoin = "member-join"
     case memberSuspect = "member-suspect"
     case memberAlive = "member-alive"
@@ -199,18 +199,32 @@ struct HistoryChange {
 }
 
 /// Which entries a reader wants.
-struct HistoryFilter: Equatable, Sendable {
+package struct HistoryFilter: Equatable, Sendable {
     /// Bytes of the entries in one answer.
     static let answerBytes = 8 << 20
 
     var member: String?
     /// Any type when empty.
-    var types: Set<HistoryType> = []
+    package var types: Set<HistoryType> = []
     /// Only entries from this time on, in milliseconds since 1970.
-    var since: Int64?
+    package var since: Int64?
     /// Only entries with a higher number.
     var after: UInt64?
-    var limit = 100
+    package var limit = 100
+
+    package init(
+        member: String? = nil,
+        types: Set<HistoryType> = [],
+        since: Int64? = nil,
+        after: UInt64? = nil,
+        limit: Int = 100
+    ) {
+        self.member = member
+        self.types = types
+        self.since = since
+        self.after = after
+        self.limit = limit
+    }
 
     /// The entries that fit into one answer, the oldest first.
     ///

@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Memberlist
 import TextForms
 
 /// `GET /history`: what has happened to members, and what led to it.
-struct HistoryRoute: Sendable {
+package struct HistoryRoute: Sendable {
     let roster: Roster
     let history: MemberHistory
 
-    func add(to router: inout Router) {
+    package init(roster: Roster, history: MemberHistory) {
+        self.roster = roster
+        self.history = history
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/history", for: .read, respond: list)
     }
 

@@ -2,6 +2,7 @@
 
 import DequeModule
 import GatewayAPI
+import GatewayRequests
 import Journal
 import Memberlist
 import Synchronization

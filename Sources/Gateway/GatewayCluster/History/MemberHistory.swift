@@ -3,7 +3,8 @@
 import DequeModule
 import Determinism
 import FoundationEssentials
-import GatewayAPI
+package import GatewayAPI
+package import GatewayRequests
 package import Journal
 import LinkDiagnosis
 package import Memberlist
@@ -85,7 +86,7 @@ package final class MemberHistory: Sendable {
     ///
     /// The history asks `node` for the members' last answers, and has it forget the members of a
     /// Serf cluster after the same times.
-    func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
+    package func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
         let retention = state.withLock { state in
             (state.node, state.whenChanged) = (node, whenChanged)
             return state.former.retention
@@ -228,11 +229,13 @@ package final class MemberHistory: Sendable {
     var hasFormerMembers: Bool { !isEmpty.load(ordering: .acquiring) }
 
     /// The members that died, left or were removed, by their names.
-    var formerMembers: [String: FormerMembers.Entry] { state.withLock { $0.former.entries } }
+    package var formerMembers: [String: FormerMembers.Entry] {
+        state.withLock { $0.former.entries }
+    }
 
     /// What this node has observed of each member since that member last answered directly, the
     /// oldest first; members without trouble are missing.
-    var troubles: [String: [MemberObservation]] {
+    package var troubles: [String: [MemberObservation]] {
         let (observations, lastAnswer) = state.withLock { state in
             (state.troubles.observations, state.lastAnswer)
         }
@@ -245,7 +248,7 @@ package final class MemberHistory: Sendable {
     }
 
     /// The newest entries about a member, the newest first.
-    func latest(of name: String, limit: Int) -> [HistoryEntryBody] {
+    package func latest(of name: String, limit: Int) -> [HistoryEntryBody] {
         newest(of: name, limit: limit).compactMap { entry in
             try? JSONDecoder().decode(HistoryEntryBody.self, from: Data(entry.json))
         }
@@ -261,13 +264,13 @@ package final class MemberHistory: Sendable {
     var now: Int64 { clock().wall }
 
     /// The entries that `filter` lets through, and the number of the newest of all.
-    func page(_ filter: HistoryFilter) -> (entries: [HistoryEntry], last: UInt64) {
+    package func page(_ filter: HistoryFilter) -> (entries: [HistoryEntry], last: UInt64) {
         let (entries, last) = state.withLock { ($0.log.entries, $0.log.last) }
         return (filter.select(from: entries), last)
     }
 
     /// Removes a former member, so that it is not shown any more.
-    func remove(_ name: String, from roster: MemberSnapshot) -> Removal {
+    package func remove(_ name: String, from roster: MemberSnapshot) -> Removal {
         guard let member = roster.member(named: name) else { return .unknown }
         guard member.state == .dead || member.state == .left else { return .alive }
         let now = clock().steady
@@ -281,7 +284,7 @@ package final class MemberHistory: Sendable {
         return .removed
     }
 
-    enum Removal: String, Sendable {
+    package enum Removal: String, Sendable {
         case removed
         /// No member has this name.
         case unknown
@@ -290,7 +293,7 @@ package final class MemberHistory: Sendable {
     }
 
     /// Applies other times of keeping.
-    func keep(_ retention: Retention) {
+    package func keep(_ retention: Retention) {
         let node = state.withLock { state in
             state.former.retention = retention
             return state.node

@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 import HTTPServer
-import Memberlist
+package import Memberlist
 import Messaging
-import Serf
+package import Serf
 
 /// Lets other members list and change this node's keyring: by Serf's queries
 /// (docs/serf-protocol.md §15), and by calls over lanes (docs/lane-protocol.md §8).
 ///
 /// Every member may do so, since each has the keys: `--http-allow` is for clients of the API. A
 /// node that refused would be cut off by the next change.
-final class ClusterKeys: Sendable {
+package final class ClusterKeys: Sendable {
     private let access: NodeAccess
-    let editor: KeyringEditor
+    package let editor: KeyringEditor
 
     /// `save` writes the keys to the file of the keyring, if there is one.
-    init(access: NodeAccess, save: (@Sendable ([[UInt8]]) -> String?)?) {
+    package init(access: NodeAccess, save: (@Sendable ([[UInt8]]) -> String?)?) {
         self.access = access
         editor = KeyringEditor(access: access, save: save)
     }
 
     /// Carries out what a query of Serf asks for, and answers it; call this on the node's thread.
-    func take(_ operation: KeyOperation, _ key: [UInt8], for query: QueryKey) {
+    package func take(_ operation: KeyOperation, _ key: [UInt8], for query: QueryKey) {
         editor.perform(operation, key) { [node = access.node] response in
             Task {
                 // The asker may have stopped waiting.
@@ -34,7 +35,7 @@ final class ClusterKeys: Sendable {
     }
 
     /// Answers the call of another member with the response of `/keys`.
-    func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+    package func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
         do throws(Problem) {
             let ring = try await editor.performAsMember(try KeyringChange(call: body))
             return RemoteAnswer(Response(json: ring)).bytes

@@ -2,6 +2,7 @@
 
 import FoundationEssentials
 import GatewayAPI
+import GatewayRequests
 import HTTP1
 import JSONText
 import Memberlist

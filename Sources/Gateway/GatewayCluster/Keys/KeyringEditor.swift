@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import Memberlist
 import Reactor
 import Serf
@@ -10,7 +11,7 @@ import Synchronization
 ///
 /// The editor writes a change to the keyring's file before the node gets it. A crash in between can
 /// then not undo a change that the API has confirmed.
-final class KeyringEditor: Sendable {
+package final class KeyringEditor: Sendable {
     private typealias Job = @Sendable () async -> Void
 
     private let access: NodeAccess
@@ -53,7 +54,7 @@ final class KeyringEditor: Sendable {
     }
 
     /// Runs `work` after all earlier orders, and before all later ones.
-    func betweenChanges<Value: Sendable>(
+    package func betweenChanges<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value {
         await withCheckedContinuation { continuation in

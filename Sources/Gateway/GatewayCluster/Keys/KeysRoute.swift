@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 
 /// `/keys`: the gossip keyring of this node, or with `scope=cluster` those of all members.
 ///
 /// The names of the keys do not reveal the keys.
-struct KeysRoute: Sendable {
+package struct KeysRoute: Sendable {
     /// How long this node may take to write its keyring.
     private static let ownTimeout: Duration = .seconds(10)
 
     private let editor: KeyringEditor
     private let cluster: ClusterKeyrings
 
-    init(_ keys: ClusterKeys, access: NodeAccess) {
+    package init(_ keys: ClusterKeys, access: NodeAccess) {
         editor = keys.editor
         cluster = ClusterKeyrings(access: access, editor: keys.editor)
     }
 
-    func add(to router: inout Router) {
+    package func add(to router: inout Router) {
         router.on(.get, "/keys", for: .operate, handle: list)
         router.on(.post, "/keys", for: .operate, handle: change)
         router.on(.delete, "/keys", for: .operate, handle: remove)

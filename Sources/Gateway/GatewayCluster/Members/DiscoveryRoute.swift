@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Memberlist
 import ServiceRouting
@@ -13,11 +14,16 @@ import TextForms
 /// A member that died stays a target, so that Prometheus can say that it is down; but not
 /// at an address that another member has taken, whose metrics it would get. Prometheus replaces
 /// its targets with each 200, and keeps them after an error.
-struct DiscoveryRoute: Sendable {
+package struct DiscoveryRoute: Sendable {
     let roster: Roster
     let server: ServerReference
 
-    func add(to router: inout Router) {
+    package init(roster: Roster, server: ServerReference) {
+        self.roster = roster
+        self.server = server
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/sd/prometheus", for: .read, respond: targets)
     }
 

@@ -1,38 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTPServer
+package import GatewayRequests
+package import HTTPServer
 import JSONText
-import Memberlist
+package import Memberlist
 
 /// The members that a request chooses without naming them.
 ///
 /// A service and tags select the candidates. A key picks its owner among them, and `near` the
 /// nearest ones: `{"service":"api","owner":"user-42"}`, or `near=1&meta.role=cache`. `/owner`,
 /// messages, calls and queries all choose in this way (docs/ownership.md).
-struct MemberChoice: Equatable, Sendable {
-    struct Tag: Equatable, Sendable {
-        let name: String
-        let value: String
+package struct MemberChoice: Equatable, Sendable {
+    package struct Tag: Equatable, Sendable {
+        package let name: String
+        package let value: String
     }
 
     /// The parameters that select candidates, for error messages.
-    static let candidateNames: [String] = ["service", MemberFilter.tagName]
+    package static let candidateNames: [String] = ["service", MemberFilter.tagName]
     /// All parameters, for error messages.
-    static let names: [String] = ["owner", "near"] + candidateNames
+    package static let names: [String] = ["owner", "near"] + candidateNames
 
     /// Only members that have a healthy instance of this service.
-    private(set) var service: String?
-    private(set) var tags: [Tag] = []
+    package private(set) var service: String?
+    package private(set) var tags: [Tag] = []
     /// The key whose owner is chosen.
-    private(set) var key: String?
+    package private(set) var key: String?
     /// How many of the nearest members are chosen; `nil` for all candidates.
-    var nearest: Int?
+    package var nearest: Int?
     private var filter: MemberFilter = .all
 
-    init() {}
+    package init() {}
 
     /// Reads the parameters that choose members; `nil` if the query has no such parameter.
-    init?(_ query: Query) throws(Problem) {
+    package init?(_ query: Query) throws(Problem) {
         guard query.pairs.contains(where: { Self.isParameter($0.name) }) else { return nil }
         try self.init(candidatesIn: query)
         if let key = try query.single("owner") { try setKey(key) }
@@ -41,36 +42,36 @@ struct MemberChoice: Equatable, Sendable {
     }
 
     /// Reads `service` and `meta`, and ignores other parameters.
-    init(candidatesIn query: Query) throws(Problem) {
+    package init(candidatesIn query: Query) throws(Problem) {
         if let name = try query.single("service") { try setService(name) }
         for pair in query.pairs {
             if let tag = try MemberFilter.tag(in: pair) { require(tag: tag.name, tag.value) }
         }
     }
 
-    static func isParameter(_ name: String) -> Bool {
+    package static func isParameter(_ name: String) -> Bool {
         name == "owner" || name == "near" || selectsCandidates(name)
     }
 
-    static func selectsCandidates(_ name: String) -> Bool {
+    package static func selectsCandidates(_ name: String) -> Bool {
         let bytes = name.utf8
         return name == "service" || name == "meta"
             || bytes.starts(with: "meta.".utf8) && bytes.count > "meta.".utf8.count
     }
 
-    mutating func setService(_ name: String) throws(Problem) {
+    package mutating func setService(_ name: String) throws(Problem) {
         guard !name.isEmpty else {
             throw .invalidRequest(field: "service", reason: "service is empty; write its name.")
         }
         service = name
     }
 
-    mutating func require(tag: String, _ value: String) {
+    package mutating func require(tag: String, _ value: String) {
         tags.append(Tag(name: tag, value: value))
         filter.require(tag: tag, value)
     }
 
-    mutating func setKey(_ key: String) throws(Problem) {
+    package mutating func setKey(_ key: String) throws(Problem) {
         guard !key.isEmpty else {
             throw .invalidRequest(field: "owner", reason: "owner is empty; write a key.")
         }
@@ -78,7 +79,7 @@ struct MemberChoice: Equatable, Sendable {
         self.key = key
     }
 
-    mutating func setNearest(_ number: UInt64) throws(Problem) {
+    package mutating func setNearest(_ number: UInt64) throws(Problem) {
         guard number > 0 else {
             throw .invalidRequest(
                 field: "near",
@@ -95,7 +96,7 @@ struct MemberChoice: Equatable, Sendable {
     )
 
     /// Compares the bytes of keys, which are hashed; `==` equates other spellings of a character.
-    static func == (one: Self, other: Self) -> Bool {
+    package static func == (one: Self, other: Self) -> Bool {
         (one.key ?? "").utf8.elementsEqual((other.key ?? "").utf8) && one.service == other.service
             && one.nearest == other.nearest && one.filter == other.filter
     }
@@ -105,7 +106,9 @@ struct MemberChoice: Equatable, Sendable {
     /// Returns the live members that have the service and the tags, by name, this node included.
     ///
     /// Throws for a service that is unknown or has no healthy instance.
-    func candidates(in snapshot: MemberSnapshot, _ roster: Roster) throws(Problem) -> [Member] {
+    package func candidates(in snapshot: MemberSnapshot, _ roster: Roster) throws(Problem)
+        -> [Member]
+    {
         guard let service else {
             // A batch looks up an owner for each line, so the usual list is not copied.
             if tags.isEmpty, snapshot.members.allSatisfy(\.isPresent) { return snapshot.members }
@@ -126,7 +129,7 @@ struct MemberChoice: Equatable, Sendable {
     ///
     /// Tags and nearness alone choose among the other members. This node may own a key, and its
     /// instance of a service counts like any other.
-    func members(by access: NodeAccess) throws(Problem) -> [String] {
+    package func members(by access: NodeAccess) throws(Problem) -> [String] {
         let snapshot = try access.roster.complete()
         var candidates = try candidates(in: snapshot, access.roster)
         if key == nil, service == nil {
@@ -184,9 +187,9 @@ extension MemberChoice {
     }
 
     /// Bytes of these strings, without their JSON.
-    var byteCount: Int { texts.reduce(0) { $0 + $1.utf8.count } }
+    package var byteCount: Int { texts.reduce(0) { $0 + $1.utf8.count } }
 
-    var stored: String {
+    package var stored: String {
         var json = JSONWriter()
         json.openArray()
         for text in texts { json.string(text) }
@@ -195,7 +198,7 @@ extension MemberChoice {
     }
 
     /// `nil` for any other text.
-    init?(stored: String) {
+    package init?(stored: String) {
         var reader = JSONReader(Array(stored.utf8))
         var texts: [String] = []
         do throws(JSONError) {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTPServer
 import Memberlist
 import ServiceRouting
 
 /// Selects the members that `GET /members` shows: every condition must hold.
-struct MemberFilter: Equatable, Sendable {
+package struct MemberFilter: Equatable, Sendable {
     /// Any state when empty.
     private var states: Set<Member.State> = []
     /// Any name when empty; otherwise one pattern must match.

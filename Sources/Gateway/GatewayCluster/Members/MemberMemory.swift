@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Journal
-import Memberlist
+package import Memberlist
 import Reactor
 import Serf
 import Synchronization
@@ -24,7 +24,7 @@ package final class MemberMemory: Sendable {
     private let journal: JournalStore
     private let state = Mutex(State())
 
-    init(_ journal: JournalStore) { self.journal = journal }
+    package init(_ journal: JournalStore) { self.journal = journal }
 
     /// The names and addresses of the members that were alive last, at most `limit`.
     package static func formerMembers(
@@ -35,7 +35,7 @@ package final class MemberMemory: Sendable {
     }
 
     /// Notes the change of a member; the node's thread calls this.
-    func hear(_ news: NodeEvent) {
+    package func hear(_ news: NodeEvent) {
         switch news {
         case .changed(.joined(let member), isSelf: false),
             .changed(.updated(let member), isSelf: false),

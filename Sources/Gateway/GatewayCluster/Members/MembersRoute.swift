@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
+package import GatewayAPI
+package import GatewayRequests
 import HTTP1
-import HTTPServer
-import JSONText
-import Memberlist
+package import HTTPServer
+package import JSONText
+package import Memberlist
 import ServiceRouting
 import Synchronization
 import TextForms
@@ -12,7 +13,7 @@ import TextForms
 /// `GET /members` and `GET /members/{name}`: the cluster as this node sees it.
 ///
 /// The whole list is rendered once per version and shared by all HTTP threads.
-final class MembersRoute: Sendable {
+package final class MembersRoute: Sendable {
     /// Entries of the history in `GET /members/{name}`.
     private static let shownHistory = 10
 
@@ -21,13 +22,13 @@ final class MembersRoute: Sendable {
     private let server: ServerReference
     private let rendered = Mutex<(version: UInt64, response: Response)?>(nil)
 
-    init(roster: Roster, history: MemberHistory, server: ServerReference) {
+    package init(roster: Roster, history: MemberHistory, server: ServerReference) {
         self.roster = roster
         self.history = history
         self.server = server
     }
 
-    func add(to router: inout Router) {
+    package func add(to router: inout Router) {
         router.on(.get, "/members", for: .read, handle: list)
         router.on(.get, "/members/{name}", for: .read, respond: single)
     }
@@ -152,10 +153,12 @@ struct MembersQuery: Equatable, Sendable {
 }
 
 /// `GET /probes`: how long members took to answer this node's probes.
-struct ProbesRoute: Sendable {
+package struct ProbesRoute: Sendable {
     let access: NodeAccess
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess) { self.access = access }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/probes", for: .read, respond: probes)
     }
 
@@ -179,13 +182,13 @@ struct ProbesRoute: Sendable {
 ///
 /// It writes straight from the member table, without a `MemberBody` in between: the member list is
 /// the hottest answer of the API.
-struct MemberWriter {
+package struct MemberWriter {
     /// Where the gateway of the local node listens; `nil` while that is not known.
     let localHTTP: String?
     /// Whether that gateway speaks TLS.
     var speaksTLS = false
 
-    init(localHTTP: String?) { self.localHTTP = localHTTP }
+    package init(localHTTP: String?) { self.localHTTP = localHTTP }
 
     init(_ server: ServerReference) {
         localHTTP = server.address
@@ -227,7 +230,7 @@ struct MemberWriter {
         return json.bytes
     }
 
-    func write(
+    package func write(
         _ member: Member,
         isSelf: Bool,
         cause: String? = nil,
@@ -279,7 +282,7 @@ struct MemberWriter {
 
 extension MembersBody.Counts {
     /// Counts the members in each state.
-    init(_ roster: MemberSnapshot) {
+    package init(_ roster: MemberSnapshot) {
         self.init()
         for member in roster.members {
             switch member.state {
@@ -293,7 +296,7 @@ extension MembersBody.Counts {
 }
 
 extension VersionsBody {
-    init(_ versions: Member.Versions) {
+    package init(_ versions: Member.Versions) {
         self.init(min: versions.min, max: versions.max, current: versions.current)
     }
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
-import Memberlist
+package import Memberlist
 import TextForms
 
 /// Finds the member that owns a key by rendezvous hashing (highest random weight).
@@ -11,11 +12,11 @@ import TextForms
 /// Each live member has a score for the key, and the highest score owns it. Nodes that see the same
 /// live members find the same owner without asking each other. When one of n members goes, only its
 /// keys move, evenly to the others. `docs/ownership.md` has test vectors for other programs.
-struct Ownership {
+package struct Ownership {
     /// The hash of the key; that of each name continues from here.
     private let prefix: FNVHash
 
-    init(of key: String) {
+    package init(of key: String) {
         var hash = FNVHash()
         hash.add(terminated: key)
         prefix = hash
@@ -24,7 +25,7 @@ struct Ownership {
     /// Hashes key, zero byte and name with FNV-1a, then mixes the bits as SplitMix64 does.
     ///
     /// With FNV alone, names that differ in their last byte would get scores close to each other.
-    func score(_ name: String) -> UInt64 {
+    package func score(_ name: String) -> UInt64 {
         var names = prefix
         names.add(name.utf8)
         var hash = names.value
@@ -36,7 +37,7 @@ struct Ownership {
     /// Returns the candidates with the highest scores, the owner first.
     ///
     /// `candidates` are sorted by name, so that of equal scores the bytewise first name wins.
-    func owners(_ count: Int, among candidates: [Member]) -> [Member] {
+    package func owners(_ count: Int, among candidates: [Member]) -> [Member] {
         guard count > 1 else {
             var best: (member: Member, score: UInt64)?
             for member in candidates {
@@ -54,11 +55,16 @@ struct Ownership {
 }
 
 /// `GET /owner?key=`: which member owns a key.
-struct OwnerRoute: Sendable {
+package struct OwnerRoute: Sendable {
     let roster: Roster
     let server: ServerReference
 
-    func add(to router: inout Router) {
+    package init(roster: Roster, server: ServerReference) {
+        self.roster = roster
+        self.server = server
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/owner", for: .read, respond: owner)
     }
 

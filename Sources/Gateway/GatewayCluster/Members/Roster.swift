@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import HTTPServer
-import Memberlist
+package import GatewayRequests
+package import HTTPServer
+package import Memberlist
 import Reactor
 import Synchronization
 
@@ -11,13 +12,18 @@ import Synchronization
 /// The node's own table forgets members half a minute after they died or left, and is almost empty
 /// before the node has joined. So it is private to this type. Code that promises something about
 /// all members calls `complete()`, which refuses while they are not known.
-final class Roster: Sendable {
+package final class Roster: Sendable {
     /// How long members that are expected may stay unheard of, before the list is complete.
-    struct Timeouts: Sendable {
+    package struct Timeouts: Sendable {
         /// Once the node has joined, or has found that no other node of its join list runs.
-        var afterJoin = Duration.seconds(3)
+        let afterJoin: Duration
         /// For a node without a join list, which has only the addresses from before its restart.
-        var alone = Duration.seconds(10)
+        let alone: Duration
+
+        package init(afterJoin: Duration = .seconds(3), alone: Duration = .seconds(10)) {
+            self.afterJoin = afterJoin
+            self.alone = alone
+        }
     }
 
     private struct Hooks: Sendable {
@@ -26,7 +32,7 @@ final class Roster: Sendable {
     }
 
     /// Woken for each new version.
-    let topic = Topic()
+    package let topic = Topic()
     private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch
@@ -38,7 +44,7 @@ final class Roster: Sendable {
     private let merged = Mutex<RosterSnapshot?>(nil)
     private let catalog = Mutex<ServiceCatalog?>(nil)
 
-    init(
+    package init(
         _ source: any MemberSource,
         history: MemberHistory,
         search: ClusterSearch = .joinList,
@@ -53,14 +59,14 @@ final class Roster: Sendable {
     // MARK: Reading
 
     /// All members, in any state; throws while the node has not found its cluster.
-    func complete() throws(Problem) -> MemberSnapshot {
+    package func complete() throws(Problem) -> MemberSnapshot {
         let roster = soFar
         guard roster.isComplete else { throw .membersNotKnown }
         return roster.snapshot
     }
 
     /// The members that are known by now, for readers that say whether the list is complete.
-    var soFar: RosterSnapshot {
+    package var soFar: RosterSnapshot {
         // Read first: a complete list is never made of an earlier table.
         let isComplete = isComplete
         // A member that returns enters the table, and then leaves the former members. Between the
@@ -88,14 +94,14 @@ final class Roster: Sendable {
     }
 
     /// The services of all members; throws while the node has not found its cluster.
-    func services() throws(Problem) -> ServiceCatalog {
+    package func services() throws(Problem) -> ServiceCatalog {
         let catalog = servicesSoFar
         guard catalog.isComplete else { throw .membersNotKnown }
         return catalog
     }
 
     /// The services of the members that are known by now, computed once for each version.
-    var servicesSoFar: ServiceCatalog {
+    package var servicesSoFar: ServiceCatalog {
         let known = catalog.withLock { $0 }
         if let known, known.version == version { return known }
         let next = ServiceCatalog(soFar, after: known)
@@ -104,7 +110,7 @@ final class Roster: Sendable {
     }
 
     /// The version of `soFar`, which costs less.
-    var version: UInt64 {
+    package var version: UInt64 {
         let isComplete = isComplete
         return Self.version(source.snapshotVersion, history.changeCount, isComplete)
     }
@@ -115,26 +121,26 @@ final class Roster: Sendable {
     }
 
     /// Finds a member in any state; throws for an unknown name, with 503 before the join.
-    func member(named name: String) throws(Problem) -> Member {
+    package func member(named name: String) throws(Problem) -> Member {
         if let member = source.snapshot.member(named: name), member.isPresent { return member }
         return try soFar.member(named: name)
     }
 
     /// Whether a member of that name is known to be alive or suspect.
-    func isPresent(_ name: String) -> Bool {
+    package func isPresent(_ name: String) -> Bool {
         source.snapshot.member(named: name)?.isPresent ?? false
     }
 
-    var localName: String { source.snapshot.localName }
+    package var localName: String { source.snapshot.localName }
 
     /// This node as the other members see it.
-    var localMember: Member? {
+    package var localMember: Member? {
         let snapshot = source.snapshot
         return snapshot.member(named: snapshot.localName)
     }
 
     /// Why nothing was sent to these names, which the node's table lacks.
-    func problem(withMissing names: [String]) -> Problem {
+    package func problem(withMissing names: [String]) -> Problem {
         let roster = soFar
         guard roster.isComplete else { return .membersNotKnown }
         let unknown = names.filter { roster.snapshot.member(named: $0) == nil }
@@ -143,13 +149,13 @@ final class Roster: Sendable {
 
     // MARK: Finding the cluster
 
-    var readiness: Node.Readiness { source.readiness }
+    package var readiness: Node.Readiness { source.readiness }
 
     /// Whether the node takes requests: it has found its cluster, and is not leaving.
-    var isReady: Bool { source.readiness.isReady && isComplete }
+    package var isReady: Bool { source.readiness.isReady && isComplete }
 
     /// Whether the node has found its cluster, and knows the fate of the members that it remembers.
-    var isComplete: Bool {
+    package var isComplete: Bool {
         guard source.isCurrent else { return false }
         if hasCompleted.load(ordering: .acquiring) { return true }
         let readiness = source.readiness
@@ -175,7 +181,7 @@ final class Roster: Sendable {
     ///
     /// - `whenDead`: gets each member from before a restart that has not been heard of in time.
     /// - `whenComplete`: runs if the list has become complete because that time is over.
-    func start(
+    package func start(
         whenDead: @escaping @Sendable (Member) -> Void,
         whenComplete: @escaping @Sendable () -> Void
     ) {
@@ -184,7 +190,7 @@ final class Roster: Sendable {
     }
 
     /// Follows a new snapshot or readiness, on the node's thread.
-    func nodeHasPublished() {
+    package func nodeHasPublished() {
         if history.hasFormerMembers { history.removeMembers(returnedIn: source.snapshot) }
         setTimeout()
     }

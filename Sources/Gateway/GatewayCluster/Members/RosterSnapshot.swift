@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Memberlist
+package import Memberlist
 import Messaging
 
 /// The roster at one moment: the members of the node's table, and the former ones.
-struct RosterSnapshot: Sendable {
-    let snapshot: MemberSnapshot
+package struct RosterSnapshot: Sendable {
+    package let snapshot: MemberSnapshot
     /// Why dead members died, as `MemberCause`, by their names.
-    let causes: [String: String]
+    package let causes: [String: String]
     /// False while the node has not found its cluster, so that members may be missing.
-    let isComplete: Bool
+    package let isComplete: Bool
 
     /// Shows the node's table as it is, under the roster's version.
     init(_ table: MemberSnapshot, version: UInt64, isComplete: Bool) {
@@ -64,10 +64,12 @@ extension MemberSnapshot {
     }
 
     /// Compares the bytes of names; `==` would also equate other spellings of a character.
-    func isLocal(_ member: Member) -> Bool { member.name.utf8.elementsEqual(localName.utf8) }
+    package func isLocal(_ member: Member) -> Bool {
+        member.name.utf8.elementsEqual(localName.utf8)
+    }
 
     /// The names of the other members that are alive or suspect.
-    var otherLiveMembers: [String] {
+    package var otherLiveMembers: [String] {
         members.filter { $0.isPresent && !isLocal($0) }.map(\.name)
     }
 
@@ -102,8 +104,8 @@ extension Member {
 
 extension Member {
     /// Whether the member counts as living: it may refute a suspicion.
-    var isPresent: Bool { state == .alive || state == .suspect }
+    package var isPresent: Bool { state == .alive || state == .suspect }
 
     /// Whether the member announces lanes.
-    var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
+    package var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
 }

@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
-import Logging
-import Memberlist
+package import Logging
+package import Memberlist
 import Synchronization
 
 /// `GET`, `PUT` and `PATCH /meta`: this node's tags, gossiped to all.
-struct MetaRoute: Sendable {
+package struct MetaRoute: Sendable {
     let editor: MetadataEditor
 
-    func add(to router: inout Router) {
+    package init(editor: MetadataEditor) { self.editor = editor }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/meta", for: .read, respond: show)
         router.on(.put, "/meta", for: .operate, handle: replace)
         router.on(.patch, "/meta", for: .operate, handle: patch)
@@ -104,19 +107,19 @@ struct MetaRoute: Sendable {
 ///
 /// A patch applies to the last requested metadata, not to the published one. Otherwise the second
 /// of two simultaneous patches would undo the first.
-final class MetadataEditor: Sendable {
+package final class MetadataEditor: Sendable {
     private let access: NodeAccess
     /// `nil` until the first use: the editor is made before the node has announced itself.
     private let metadata = Mutex<OwnMetadata?>(nil)
 
-    init(access: NodeAccess) { self.access = access }
+    package init(access: NodeAccess) { self.access = access }
 
-    var present: OwnMetadata { metadata.withLock { $0 ?? initial } }
+    package var present: OwnMetadata { metadata.withLock { $0 ?? initial } }
 
     private var initial: OwnMetadata { OwnMetadata(access.roster.localMember?.metadata ?? []) }
 
     /// Changes the metadata; `completion` runs when the cluster has been told, or with the failure.
-    func change(
+    package func change(
         timeout: Duration,
         _ change: (OwnMetadata) throws(Problem) -> OwnMetadata,
         completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void
@@ -144,7 +147,7 @@ final class MetadataEditor: Sendable {
     }
 
     /// Announces where the API listens, unless the metadata says so already.
-    func announce(_ announcement: NodeAdvertisement?, logger: Logger) {
+    package func announce(_ announcement: NodeAdvertisement?, logger: Logger) {
         metadata.withLock { present in
             let previous = present ?? initial
             var next = previous
@@ -174,7 +177,7 @@ package enum TagsOutcome: Equatable, Sendable {
     /// The node keeps its former tags; says why.
     case refused(String)
 
-    init(_ failure: UpdateError?) {
+    package init(_ failure: UpdateError?) {
         guard let failure else {
             self = .told
             return

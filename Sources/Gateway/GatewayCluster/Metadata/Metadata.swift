@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 import JSONText
 import Messaging
 import Reactor
@@ -87,7 +88,7 @@ struct MemberMetadata {
 }
 
 /// The metadata of this node: the operator's tags and the reserved tags of pingd.
-struct OwnMetadata: Equatable, Sendable {
+package struct OwnMetadata: Equatable, Sendable {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
     /// The depth that other nodes read (`MemberMetadata`).
@@ -95,14 +96,14 @@ struct OwnMetadata: Equatable, Sendable {
 
     /// Whether the metadata is written as Serf's tags, which are texts (docs/serf-protocol.md §5).
     private let isForSerf: Bool
-    private(set) var tags: [JSONTree.Member] = []
+    package private(set) var tags: [JSONTree.Member] = []
     /// The value of the reserved tag.
     private(set) var announced: JSONTree?
     /// The value of `ServiceTag`; `nil` without services.
-    var services: String?
+    package var services: String?
 
     /// Separates the reserved tags from the others; metadata of another form has no tags.
-    init(_ bytes: [UInt8]) {
+    package init(_ bytes: [UInt8]) {
         isForSerf = Tags.exact(bytes) != nil
         let metadata = MemberMetadata(bytes)
         let members = metadata?.members ?? []
@@ -138,7 +139,7 @@ struct OwnMetadata: Equatable, Sendable {
     }
 
     /// The same metadata with other tags.
-    func replacingTags(with tags: JSONTree) throws(Problem) -> OwnMetadata {
+    package func replacingTags(with tags: JSONTree) throws(Problem) -> OwnMetadata {
         try changed { _ in tags }
     }
 
@@ -155,7 +156,7 @@ struct OwnMetadata: Equatable, Sendable {
     }
 
     /// The same metadata with another value of `ServiceTag`.
-    func replacingServices(with services: String?) throws(Problem) -> OwnMetadata {
+    package func replacingServices(with services: String?) throws(Problem) -> OwnMetadata {
         var changed = self
         changed.services = services
         return try fitting(changed)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LinkDiagnosis
+package import LinkDiagnosis
 package import Memberlist
-import Serf
+package import Serf
 
 /// Where a gateway's members come from: a node, or something that only watches a cluster.
 ///
@@ -25,7 +25,7 @@ extension MemberSource {
 /// A source that is a member itself, and so can act in its cluster; `Node` documents each method.
 ///
 /// In a test it is a script that can report every failure.
-protocol ClusterNode: MemberSource {
+package protocol ClusterNode: MemberSource {
     var hasLanes: Bool { get }
     var speaksSerf: Bool { get }
     var latestProbes: LatestProbes { get }

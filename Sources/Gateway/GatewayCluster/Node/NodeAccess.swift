@@ -1,31 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Memberlist
+package import Memberlist
 import Synchronization
 
 /// The node and its roster, for the routes that act in the cluster.
-struct NodeAccess: Sendable {
+package struct NodeAccess: Sendable {
     /// Members that `callEach` calls at the same time.
     private static let callsAtOnce = 64
 
-    let node: any ClusterNode
-    let roster: Roster
+    package let node: any ClusterNode
+    package let roster: Roster
     private let reports: SharedReports
 
-    init(_ node: any ClusterNode, roster: Roster) {
+    package init(_ node: any ClusterNode, roster: Roster) {
         self.node = node
         self.roster = roster
         reports = SharedReports { node.report(completion: $0) }
     }
 
     /// Whether the node takes requests: it has found its cluster, and is not leaving.
-    var isReady: Bool { roster.isReady }
+    package var isReady: Bool { roster.isReady }
 
     /// Completes with the node's report, or with `nil` if it has stopped; must not block.
-    func report(_ completion: @escaping SharedReports.Completion) { reports.ask(completion) }
+    package func report(_ completion: @escaping SharedReports.Completion) {
+        reports.ask(completion)
+    }
 
     /// Calls a method of another pingd, and returns its reply.
-    func call(
+    package func call(
         _ method: PeerMethod,
         of member: String,
         body: [UInt8] = [],
@@ -38,7 +40,7 @@ struct NodeAccess: Sendable {
     /// Calls a method of each member, and returns the results by the members' names.
     ///
     /// `timeout` is the time for all calls together.
-    func callEach(
+    package func callEach(
         _ method: PeerMethod,
         of members: [String],
         body: [UInt8],
@@ -68,15 +70,15 @@ struct NodeAccess: Sendable {
 }
 
 /// The reply to a call, or why it has none.
-typealias CallResult = Result<[UInt8], CallError>
+package typealias CallResult = Result<[UInt8], CallError>
 
 /// Asks the node for one report at a time, however many requests wait for it.
 ///
 /// A report takes time on the node's thread. Thousands at once would delay its acks, and other
 /// members would suspect the node. A request that shares a report gets a fresh one all the same,
 /// since the node makes it and completes the call in one turn.
-final class SharedReports: Sendable {
-    typealias Completion = @Sendable (NodeReport?) -> Void
+package final class SharedReports: Sendable {
+    package typealias Completion = @Sendable (NodeReport?) -> Void
 
     /// Requests that may wait for a node that hangs; each has a deadline of its own.
     static let waitingLimit = 16_384

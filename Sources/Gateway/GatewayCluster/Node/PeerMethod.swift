@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 import LinkDiagnosis
-import Memberlist
+package import Memberlist
 
 /// The methods that pingd nodes call on each other (docs/lane-protocol.md §8).
 ///
 /// Their callee trusts the calling node: it believes the client's address in a relayed request, and
 /// the numbers of messages. So a method `pingd.*` is closed to clients without a permission here.
-enum PeerMethod: String, CaseIterable {
+package enum PeerMethod: String, CaseIterable {
     case deliver = "pingd.deliver"
     case deliverNext = "pingd.deliver-next"
     case event = "pingd.event"
@@ -22,17 +23,17 @@ enum PeerMethod: String, CaseIterable {
     /// The response of `GET /self`; any client that may call can ask for it.
     case report = "self"
 
-    struct Rules {
+    package struct Rules {
         /// The most bytes of a call's body; a longer one fails the call.
         let bodyLimit: Int
         /// The most bytes of a reply that the caller accepts.
-        let replyLimit: Int
+        package let replyLimit: Int
         /// What a client needs beside `send`, as for the route that does the same; `nil` for no
         /// client.
         var permission: Permission?
     }
 
-    var rules: Rules {
+    package var rules: Rules {
         switch self {
         case .deliver, .deliverNext, .event:
             Rules(bodyLimit: 2 << 20, replyLimit: 1_024)
@@ -55,12 +56,12 @@ enum PeerMethod: String, CaseIterable {
         }
     }
 
-    static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: "pingd.".utf8) }
+    package static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: "pingd.".utf8) }
 
     /// The permission that a client needs beside `send`; `nil` for a method of an application.
     ///
     /// - Throws: if no client may call the method.
-    static func permission(toCall name: String) throws(Problem) -> Permission? {
+    package static func permission(toCall name: String) throws(Problem) -> Permission? {
         guard isReserved(name) else { return nil }
         guard let permission = PeerMethod(rawValue: name)?.rules.permission else {
             throw .reservedMethod
@@ -71,10 +72,11 @@ enum PeerMethod: String, CaseIterable {
 
 extension PeerMethod {
     /// Answers a call, whose whole body has been read.
-    typealias Handler = @Sendable (_ body: [UInt8], CallRequest) async throws(CallError) -> [UInt8]
+    package typealias Handler =
+        @Sendable (_ body: [UInt8], CallRequest) async throws(CallError) -> [UInt8]
 
     /// Reads the body of each call within this method's limit, and replies with `handler`'s result.
-    func answered(by handler: @escaping Handler) -> CallMethod {
+    package func answered(by handler: @escaping Handler) -> CallMethod {
         let limit = rules.bodyLimit
         return { call in
             call.reply { request throws(CallError) in

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import HTTP1
+package import GatewayRequests
+package import HTTP1
 import HTTPServer
-import Memberlist
-import Messaging
+package import Memberlist
+package import Messaging
 
 /// Calls of a member's method (`POST /rpc/{member}/{method}`).
 extension Problem {
     /// A call that has no reply.
-    static func call(_ error: CallError, _ member: String, method: String) -> Problem {
+    package static func call(_ error: CallError, _ member: String, method: String) -> Problem {
         switch error {
         case .unknownMember: return .noSuchMember(member)
         case .memberNotAlive: return .membersNotAlive([member])
@@ -56,7 +57,7 @@ extension Problem {
         "The node has stopped; the request may have been carried out."
     )
 
-    static func callTooLarge(limit: Int) -> Problem {
+    package static func callTooLarge(limit: Int) -> Problem {
         let detail = "The body is larger than \(limit) bytes, the limit of a call."
         return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
     }
@@ -83,7 +84,7 @@ extension Problem {
         return Problem(.badGateway, "answer-too-large", detail).with(\.limit, limit)
     }
 
-    static let doctorIsBusy = Problem(
+    package static let doctorIsBusy = Problem(
         .tooManyRequests,
         "overloaded",
         "Another examination of the members is in progress; try again when it has ended.",
@@ -101,7 +102,9 @@ extension Problem {
 /// Workers that take calls and queries over HTTP (`/rpc/next`, `/queries/next`) and answer them.
 extension Problem {
     /// `request` is what the worker has taken: a call or a query.
-    static func reply(_ refusal: CallQueue.ReplyRefusal, to request: String = "call") -> Problem {
+    package static func reply(_ refusal: CallQueue.ReplyRefusal, to request: String = "call")
+        -> Problem
+    {
         switch refusal {
         case .unknown:
             Problem(.notFound, "unknown-call", "No worker has taken a \(request) with this id.")
@@ -122,7 +125,7 @@ extension Problem {
         }
     }
 
-    static let tooManyMethods = Problem(
+    package static let tooManyMethods = Problem(
         .tooManyRequests,
         "busy",
         "The workers of this node serve too many different methods.",
@@ -136,7 +139,7 @@ extension Problem {
 /// if `isIdempotent` (RFC 9110 §9.2.2).
 extension Problem {
     /// The call that carried the request ended without a reply.
-    static func proxy(
+    package static func proxy(
         _ failure: CallFailure,
         _ member: String,
         isIdempotent: Bool
@@ -166,7 +169,7 @@ extension Problem {
     }
 
     /// The reply to that call has another status than `ok`.
-    static func proxy(
+    package static func proxy(
         _ status: LaneStatus,
         _ member: String,
         isIdempotent: Bool
@@ -184,7 +187,7 @@ extension Problem {
     }
 
     /// The node beside the application says why there is no response.
-    static func proxy(
+    package static func proxy(
         _ refusal: RelayRefusal,
         _ member: String,
         isIdempotent: Bool
@@ -203,50 +206,50 @@ extension Problem {
     }
 
     /// `Via` names this node: the request has passed it before.
-    static let proxyLoop = Problem(
+    package static let proxyLoop = Problem(
         HTTPStatus(508),
         "loop-detected",
         "The request has passed this node before; an application sends it in a circle."
     )
 
     /// The member runs an earlier version, which knows no upgrades.
-    static func proxyUpgrade(_ member: String) -> Problem {
+    package static func proxyUpgrade(_ member: String) -> Problem {
         let detail =
             "\"\(member)\" runs an older pingd, which supports only HTTP here; update it."
         return Problem(.notImplemented, "upgrade-not-supported", detail)
     }
 
     /// The request came to the API, and the applications have an address of their own.
-    static func proxyElsewhere(_ address: String) -> Problem {
+    package static func proxyElsewhere(_ address: String) -> Problem {
         let detail =
             "This node accepts requests to applications only at \(address) (--proxy-listen)."
         return Problem(.misdirectedRequest, "misdirected-request", detail)
     }
 
-    static let proxyHeadTooLarge = Problem(
+    package static let proxyHeadTooLarge = Problem(
         .requestHeaderFieldsTooLarge,
         "head-too-large",
         "The headers are too large to be passed between members."
     )
 
-    static func proxyNotAlive(_ member: String) -> Problem {
+    package static func proxyNotAlive(_ member: String) -> Problem {
         let detail = "\"\(member)\" is dead or has left; nothing was done."
         return Problem(.conflict, "member-not-alive", detail, retry: .possible)
     }
 
-    static func proxyTimeout(_ member: String, isIdempotent: Bool) -> Problem {
+    package static func proxyTimeout(_ member: String, isIdempotent: Bool) -> Problem {
         let detail =
             "\"\(member)\" did not respond in time; the request may have been carried out."
         return Problem(.gatewayTimeout, "timeout", detail, retry: .ifSafe(isIdempotent))
     }
 
     /// The member's bytes are not a response.
-    static func proxyBadAnswer(_ member: String) -> Problem {
+    package static func proxyBadAnswer(_ member: String) -> Problem {
         let detail = "The response of \"\(member)\" is malformed."
         return Problem(.badGateway, "broken-answer", detail)
     }
 
-    static func proxyBusy(_ member: String) -> Problem {
+    package static func proxyBusy(_ member: String) -> Problem {
         let detail = "\"\(member)\" has too many requests; nothing was done."
         return Problem(.tooManyRequests, "overloaded", detail, retry: .possible)
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 import HTTP1
-import HTTPServer
-import Memberlist
+package import HTTPServer
+package import Memberlist
 import Messaging
 import PrometheusText
 import Synchronization
@@ -12,7 +13,7 @@ import TextForms
 ///
 /// Every pingd answers the method `self`. Later ones than the first release answer the other paths
 /// too, by the method `pingd.read`.
-final class NodesRoute: Sendable {
+package final class NodesRoute: Sendable {
     /// Paths of one segment that may be read; `members` and `services` have more below them.
     static let paths = [
         "self", "status", "members", "history", "probes", "samples", "metrics", "owner",
@@ -27,9 +28,9 @@ final class NodesRoute: Sendable {
     private let access: NodeAccess
     private let underWay = Atomic(0)
 
-    init(access: NodeAccess) { self.access = access }
+    package init(access: NodeAccess) { self.access = access }
 
-    func add(to router: inout Router) {
+    package func add(to router: inout Router) {
         router.on(.get, "/nodes/{name}/{path}", for: .read, handle: read)
         router.on(.get, "/nodes/{name}/members/{member}", for: .read, handle: read)
         router.on(.get, "/nodes/{name}/services/{service}", for: .read, handle: read)
@@ -95,7 +96,7 @@ final class NodesRoute: Sendable {
 /// Answers what other members read of this node with the method `pingd.read`.
 ///
 /// The body of the call is the path and the query of a GET (docs/lane-protocol.md §8).
-struct NodeReads: Sendable {
+package struct NodeReads: Sendable {
     /// How much earlier than the caller gives up the answer must be there.
     private static let margin = Duration.milliseconds(500)
 
@@ -103,7 +104,7 @@ struct NodeReads: Sendable {
     private let routes: Router
 
     /// Takes the routes of the API; `admission` says whether the node allows reading at all.
-    init(_ routes: Router, admission: AccessControl) {
+    package init(_ routes: Router, admission: AccessControl) {
         var routes = routes
         routes.admission = { head in
             guard head.group == .read, admission.allows(.read) else {
@@ -114,7 +115,7 @@ struct NodeReads: Sendable {
         self.routes = routes
     }
 
-    func answer(_ body: [UInt8], _ request: CallRequest) async -> [UInt8] {
+    package func answer(_ body: [UInt8], _ request: CallRequest) async -> [UInt8] {
         let target = String(decoding: body, as: UTF8.self)
         guard Self.isReadable(target) else {
             return RemoteAnswer(Problem.server(.notFound(path: target)).response).bytes
@@ -135,7 +136,7 @@ struct NodeReads: Sendable {
 /// A response on its way from one member to another: a line with status and type, then the body.
 ///
 /// Types have names of their own, so that no member can have this node serve a web page.
-struct RemoteAnswer: Equatable {
+package struct RemoteAnswer: Equatable {
     enum Kind: String, CaseIterable {
         case json, problem, metrics
 
@@ -168,7 +169,7 @@ struct RemoteAnswer: Equatable {
     }
 
     /// Reads what another member has sent; `nil` if that is no such answer.
-    init?(_ bytes: [UInt8]) {
+    package init?(_ bytes: [UInt8]) {
         guard let end = bytes.prefix(Self.lineBytes).firstIndex(of: 0x0A) else { return nil }
         let words = String(decoding: bytes[..<end], as: UTF8.self).split(separator: " ")
         guard words.count == 2, let code = UInt16(words[0]),
@@ -179,7 +180,7 @@ struct RemoteAnswer: Equatable {
 
     var bytes: [UInt8] { Array("\(status.code) \(kind.rawValue)\n".utf8) + body }
 
-    var response: Response {
+    package var response: Response {
         Response(
             status,
             fields: ["Content-Type": kind.contentType, "Cache-Control": "no-store"],

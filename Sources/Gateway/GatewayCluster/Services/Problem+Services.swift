@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayRequests
 import HTTP1
 import HTTPServer
 import Memberlist
-import ServiceRouting
+package import ServiceRouting
 
 /// Requests that name a service.
 extension Problem {
@@ -20,7 +21,7 @@ extension Problem {
     }
 
     /// The sentence has the reason of each instance.
-    static func noHealthyInstance(_ service: Service) -> Problem {
+    package static func noHealthyInstance(_ service: Service) -> Problem {
         let named = service.instances.prefix(Service.namedInstances)
         let more = service.instances.count - named.count
         let reasons =
@@ -31,7 +32,7 @@ extension Problem {
             .with(\.members, named.map(\.member.name))
     }
 
-    static func notProxied(_ service: ServiceName) -> Problem {
+    package static func notProxied(_ service: ServiceName) -> Problem {
         let detail =
             "The service \"\(service)\" does not speak HTTP; connect to an address that GET "
             + "/services/\(service) lists."
@@ -39,7 +40,7 @@ extension Problem {
     }
 
     /// Only other members have the service.
-    static func notOwnService(_ service: Service) -> Problem {
+    package static func notOwnService(_ service: Service) -> Problem {
         let members = service.instances.prefix(Service.namedInstances).map(\.member.name)
         let detail =
             "This node has no instance of \"\(service.name)\"; ask the node of the instance: "
@@ -48,7 +49,7 @@ extension Problem {
     }
 
     /// Only a reload can meet this, and logs the sentence.
-    static func serviceNotStarted(_ service: ServiceName) -> Problem {
+    package static func serviceNotStarted(_ service: ServiceName) -> Problem {
         let detail = "The system gives no thread for the service \(service)."
         return Problem(.serviceUnavailable, "overloaded", detail)
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
+package import GatewayAPI
 import Memberlist
-import ServiceRouting
+package import ServiceRouting
 import TextForms
 
 /// Puts the state of an application into words.
 extension ServiceState {
     /// Why the instance gets no requests; `nil` if it is healthy.
-    var reason: String? {
+    package var reason: String? {
         switch self {
         case .healthy: nil
         case .starting: "The first check has not ended."
@@ -23,7 +23,7 @@ extension ServiceState {
 }
 
 extension InstanceBody {
-    init(_ instance: ServiceInstance) {
+    package init(_ instance: ServiceInstance) {
         let reason: String? =
             switch instance.member.state {
             case .alive: instance.offer.state.reason
@@ -42,12 +42,12 @@ extension InstanceBody {
     }
 
     /// The member and the reason, as one sentence of a list.
-    var sentence: String { "\(member): \(reason ?? "The instance is healthy.")" }
+    package var sentence: String { "\(member): \(reason ?? "The instance is healthy.")" }
 }
 
 extension ServiceInstance {
     /// When `health` began.
-    var sinceUnixMilliseconds: Int64 {
+    package var sinceUnixMilliseconds: Int64 {
         member.state == .alive ? offer.sinceUnixSeconds * 1_000 : member.sinceUnixMilliseconds
     }
 
@@ -56,7 +56,7 @@ extension ServiceInstance {
 }
 
 extension ServiceBody {
-    init(_ service: Service) {
+    package init(_ service: Service) {
         self.init(
             name: service.name.text,
             healthy: service.healthy.count,
@@ -67,5 +67,5 @@ extension ServiceBody {
 
 extension Service {
     /// Instances that an error or a finding names.
-    static let namedInstances: Int = 20
+    package static let namedInstances: Int = 20
 }

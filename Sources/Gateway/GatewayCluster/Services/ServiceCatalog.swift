@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Memberlist
-import ServiceRouting
+package import GatewayRequests
+package import Memberlist
+package import ServiceRouting
 import TextForms
 
 /// One service at one member.
-struct ServiceInstance: Equatable, Sendable {
+package struct ServiceInstance: Equatable, Sendable {
     /// The state of the member if it is not alive, and otherwise that of its application.
-    enum Health: String, CaseIterable, Sendable {
+    package enum Health: String, CaseIterable, Sendable {
         case healthy, starting, failing, draining, unknown, suspect, dead, left
 
-        init(_ state: ServiceState) {
+        package init(_ state: ServiceState) {
             self =
                 switch state {
                 case .healthy: .healthy
@@ -22,10 +23,15 @@ struct ServiceInstance: Equatable, Sendable {
         }
     }
 
-    let member: Member
-    let offer: ServiceOffer
+    package let member: Member
+    package let offer: ServiceOffer
 
-    var health: Health {
+    package init(member: Member, offer: ServiceOffer) {
+        self.member = member
+        self.offer = offer
+    }
+
+    package var health: Health {
         switch member.state {
         case .alive: Health(offer.state)
         case .suspect: .suspect
@@ -38,19 +44,19 @@ struct ServiceInstance: Equatable, Sendable {
     ///
     /// The host is an IP address without brackets and zone, or a name. Never connect to it: any
     /// member can announce any address.
-    var endpoint: (host: String, port: UInt16)? {
+    package var endpoint: (host: String, port: UInt16)? {
         guard let endpoint = offer.endpoint else { return nil }
         return (endpoint.host ?? member.host, endpoint.port)
     }
 }
 
 /// The instances of one service, by the bytes of their members' names.
-struct Service: Sendable {
-    let name: ServiceName
-    let instances: [ServiceInstance]
-    let healthy: [ServiceInstance]
+package struct Service: Sendable {
+    package let name: ServiceName
+    package let instances: [ServiceInstance]
+    package let healthy: [ServiceInstance]
     /// The healthy instances that the proxy can relay to.
-    let candidates: [Balancer.Candidate]
+    package let candidates: [Balancer.Candidate]
 
     init(_ name: ServiceName, instances: [ServiceInstance]) {
         self.name = name
@@ -62,7 +68,7 @@ struct Service: Sendable {
 }
 
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.
-final class ServiceCatalog: Sendable {
+package final class ServiceCatalog: Sendable {
     private struct Reading: Sendable {
         let metadata: [UInt8]
         let offers: [ServiceOffer]
@@ -71,7 +77,7 @@ final class ServiceCatalog: Sendable {
     /// The version of the roster.
     let version: UInt64
     /// False while the node has not found its cluster, so that instances may be missing.
-    let isComplete: Bool
+    package let isComplete: Bool
     private let byName: [ServiceName: Service]
     /// What was read of each member, so that the next catalog parses only changed metadata.
     private let readings: [String: Reading]
@@ -99,13 +105,13 @@ final class ServiceCatalog: Sendable {
     }
 
     /// All services, by name.
-    var services: [Service] { byName.values.sorted { $0.name < $1.name } }
+    package var services: [Service] { byName.values.sorted { $0.name < $1.name } }
 
     /// `nil` if no member announces the service.
-    subscript(name: ServiceName) -> Service? { byName[name] }
+    package subscript(name: ServiceName) -> Service? { byName[name] }
 
     /// Finds a service by what a client has written; throws 404 with the nearest name.
-    func service(named text: String) throws(Problem) -> Service {
+    package func service(named text: String) throws(Problem) -> Service {
         if let service = ServiceName(text).flatMap({ byName[$0] }) { return service }
         guard isComplete else { throw .membersNotKnown }
         throw .noSuchService(text, among: byName.keys.map(\.text))
@@ -119,12 +125,12 @@ extension Member {
     }
 
     /// The IP address without brackets and zone.
-    var host: String {
+    package var host: String {
         HostPort(authority: address).host.trimmed { $0 == "[" || $0 == "]" }.part(before: "%")
     }
 
     /// The services in the member's tags; empty for metadata of any other form.
-    var serviceOffers: [ServiceOffer] {
+    package var serviceOffers: [ServiceOffer] {
         MemberMetadata(metadata)?.services.map(ServiceTag.offers) ?? []
     }
 }

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTPServer
-import Journal
+package import GatewayCluster
+package import GatewayMessages
+package import GatewayRequests
+package import HTTPServer
+package import Journal
 
 /// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
-struct DiagnosisRoutes: Sendable {
-    let exchange: ViewExchange
-    let trials: TrialExchange
+package struct DiagnosisRoutes: Sendable {
+    package let exchange: ViewExchange
+    package let trials: TrialExchange
     private let foreign: ForeignViews
     private let examination: SelfExamination
 
-    init(
+    package init(
         _ access: NodeAccess,
         _ history: MemberHistory,
         _ feed: Feed,
@@ -33,7 +36,7 @@ struct DiagnosisRoutes: Sendable {
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)
     }
 
-    func add(to routes: inout Router) {
+    package func add(to routes: inout Router) {
         let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
         StatusRoute(examination: examination, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
@@ -47,5 +50,5 @@ struct DiagnosisRoutes: Sendable {
     }
 
     /// Begins to sample the counters whose growth is a finding.
-    func start() { examination.recent.follow(examination.access, examination.counts) }
+    package func start() { examination.recent.follow(examination.access, examination.counts) }
 }

@@ -2,6 +2,8 @@
 
 import Determinism
 import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import LinkDiagnosis
 import Memberlist
 import Reactor

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayCluster
+import GatewayRequests
 import Inspection
 import Memberlist
 import Reactor

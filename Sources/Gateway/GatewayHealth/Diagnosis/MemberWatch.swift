@@ -2,6 +2,7 @@
 
 import Determinism
 import GatewayAPI
+import GatewayCluster
 import LinkDiagnosis
 import Memberlist
 import Reactor

@@ -4,6 +4,7 @@ import Counting
 import DequeModule
 import Determinism
 import GatewayAPI
+import GatewayCluster
 import Journal
 import Memberlist
 import Reactor

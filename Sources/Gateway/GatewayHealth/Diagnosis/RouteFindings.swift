@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayCluster
 import Memberlist
 
 /// Reports the living members that this node's lanes do not reach directly.

@@ -2,6 +2,9 @@
 
 import Counting
 import GatewayAPI
+import GatewayCluster
+import GatewayMessages
+import GatewayRequests
 import Journal
 import LinkDiagnosis
 import Memberlist

@@ -2,6 +2,8 @@
 
 import Determinism
 import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import LinkDiagnosis

@@ -2,6 +2,7 @@
 
 import Counting
 import GatewayAPI
+import GatewayMessages
 import Journal
 
 /// Finds what is lost, full or stuck in the journal of one node: its inbox, consumers and outbox.

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayCluster
 import LinkDiagnosis
-import Memberlist
+package import Memberlist
 
 /// Has members try their links, with the method `pingd.test` (docs/lane-protocol.md §8).
-struct TrialExchange: Sendable {
+package struct TrialExchange: Sendable {
     let access: NodeAccess
 
     /// Answers the method.
-    func answer(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+    package func answer(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
         guard let request = TrialRequest(body) else { throw .failed("The request is malformed.") }
         let trials = await run(request)
         return request.targets.flatMap { (trials[$0] ?? LinkTrial()).encoded }

@@ -2,11 +2,13 @@
 
 import Determinism
 import GatewayAPI
-import Memberlist
+import GatewayCluster
+import GatewayRequests
+package import Memberlist
 import Reactor
 
 /// Tells other members what this node sees, and asks them for the same.
-struct ViewExchange: Sendable {
+package struct ViewExchange: Sendable {
     /// What a member has answered.
     enum PeerView: Sendable {
         case view(ViewComparison.Witness)
@@ -26,7 +28,7 @@ struct ViewExchange: Sendable {
     let version: String
 
     /// Answers the method `pingd.view`, whose body is the caller's digest of the living members.
-    func answer(_ digest: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+    package func answer(_ digest: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
         let found: SelfExamination.Result
         do throws(Problem) {
             found = try await examination.examine()

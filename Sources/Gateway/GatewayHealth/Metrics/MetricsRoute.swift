@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+package import GatewayCluster
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
-import PrometheusText
+package import PrometheusText
 import Synchronization
 import TLS
 
@@ -12,7 +14,7 @@ import TLS
 ///
 /// The route asks the node and all HTTP threads for their present counts. If one of them does not
 /// answer, only its counts are missing: an operator needs the others most at such a time.
-struct MetricsRoute: Sendable {
+package struct MetricsRoute: Sendable {
     /// Well below the 10 s that Prometheus gives a scrape.
     private static let timeout: Duration = .seconds(2)
 
@@ -24,7 +26,23 @@ struct MetricsRoute: Sendable {
     let registry: MetricsRegistry
     let version: String
 
-    func add(to router: inout Router) {
+    package init(
+        roster: Roster,
+        access: NodeAccess?,
+        server: ServerReference,
+        counts: NamedCounts,
+        registry: MetricsRegistry,
+        version: String
+    ) {
+        self.roster = roster
+        self.access = access
+        self.server = server
+        self.counts = counts
+        self.registry = registry
+        self.version = version
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/metrics", for: .read, handle: metrics)
     }
 

@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
+package import GatewayRequests
 import HTTPServer
-import Memberlist
+package import Memberlist
 import PrometheusText
 import TLS
 
 /// Everything that a gateway and its node count.
-struct NamedCounts: Sendable {
+package struct NamedCounts: Sendable {
     /// One for each part of the gateway.
-    let sources: [@Sendable () -> Readings]
+    package let sources: [@Sendable () -> Readings]
+
+    package init(sources: [@Sendable () -> Readings]) { self.sources = sources }
 
     /// The present numbers; without a report those of the node are missing.
-    func now(with report: NodeReport?) -> Readings {
+    package func now(with report: NodeReport?) -> Readings {
         sources.reduce(Readings(report)) { $0 + $1() }
     }
 }
@@ -55,7 +58,7 @@ extension CountName {
 }
 
 extension ServerReference {
-    var readings: Readings {
+    package var readings: Readings {
         let statistics = server?.statistics ?? ServerStatistics()
         return Readings(ServerStatistics.metrics, of: statistics)
             + Readings(ServerIdentity.metrics, of: identity)

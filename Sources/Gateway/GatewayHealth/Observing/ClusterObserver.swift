@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Determinism
 import GatewayAPI
+package import GatewayCluster
 package import Inspection
 package import Logging
 package import Memberlist
@@ -241,7 +242,8 @@ package final class ClusterObserver: MemberSource {
     ]
 
     /// Declares the metrics, for a node.
-    static let noReadings: Readings = Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
+    package static let noReadings: Readings =
+        Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
 
     /// The present numbers; those of the findings are missing while no member answers.
     var readings: Readings {

@@ -3,8 +3,11 @@
 import Counting
 import Determinism
 import GatewayAPI
+package import GatewayCluster
+package import GatewayMessages
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Inspection
 import Memberlist
 import PrometheusText
@@ -12,7 +15,7 @@ import Reactor
 import TextForms
 
 /// The routes of a gateway whose source is a `ClusterObserver`, beside those that read members.
-struct ObserverRoutes: Sendable {
+package struct ObserverRoutes: Sendable {
     /// The paths that need a member of the cluster, with the permission that they ask for.
     private static let refused: [(pattern: String, group: RouteGroup)] = [
         ("/send", .send), ("/send/{id}", .read), ("/broadcast", .send), ("/events/{name}", .send),
@@ -24,7 +27,7 @@ struct ObserverRoutes: Sendable {
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
     ]
 
-    let sampler: Sampler
+    package let sampler: Sampler
     private let observer: ClusterObserver
     private let roster: Roster
     private let history: MemberHistory
@@ -33,7 +36,7 @@ struct ObserverRoutes: Sendable {
     private let counts: NamedCounts
     private let version: String
 
-    init(
+    package init(
         _ observer: ClusterObserver,
         _ roster: Roster,
         _ history: MemberHistory,
@@ -50,7 +53,7 @@ struct ObserverRoutes: Sendable {
         ])
     }
 
-    func add(to router: inout Router) {
+    package func add(to router: inout Router) {
         router.on(.get, "/self", for: .read, respond: show)
         router.on(.get, "/status", for: .read, respond: status)
         router.on(.get, "/doctor", for: .read, respond: doctor)

@@ -3,9 +3,10 @@
 import DequeModule
 import Determinism
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
-import Memberlist
+package import HTTPServer
+package import Memberlist
 import Reactor
 import Synchronization
 
@@ -13,7 +14,7 @@ import Synchronization
 ///
 /// The node's thread adds samples while it is awake anyway, so that they cost an idle node next to
 /// nothing.
-final class Sampler: Sendable {
+package final class Sampler: Sendable {
     /// 6 hours.
     static let limit = 2_160
 
@@ -72,7 +73,7 @@ final class Sampler: Sendable {
     private let state: Mutex<State>
 
     /// - `received`: the number of messages that have reached the inbox since the start.
-    init(
+    package init(
         members: @escaping @Sendable () -> MemberSnapshot,
         received: @escaping @Sendable () -> UInt64
     ) {
@@ -81,7 +82,7 @@ final class Sampler: Sendable {
     }
 
     /// Adds a sample, on the node's thread.
-    func add(_ activity: NodeActivity) {
+    package func add(_ activity: NodeActivity) {
         let snapshot = members()
         let present = Totals(
             uptime: activity.uptime,
@@ -147,10 +148,12 @@ final class Sampler: Sendable {
 }
 
 /// `GET /samples`: what the node has measured of itself in the last hours.
-struct SamplesRoute: Sendable {
+package struct SamplesRoute: Sendable {
     let sampler: Sampler
 
-    func add(to router: inout Router) {
+    package init(sampler: Sampler) { self.sampler = sampler }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/samples", for: .read, respond: samples)
     }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Determinism
+import GatewayCluster
+import GatewayRequests
 import HTTPServer
 package import Memberlist
 package import Messaging
@@ -15,7 +17,7 @@ import TextForms
 ///
 /// `CallQueue` makes the decisions; this class adds the lock, the clock, and the waiting callers.
 package final class CallBroker: Sendable {
-    struct State {
+    package struct State {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
         var callers = WaiterTable<UInt64, CallQueue.Ending>()
@@ -160,11 +162,11 @@ package final class CallBroker: Sendable {
     }
 
     /// Reads `callMetrics` or `queryMetrics`, whichever this broker is for.
-    func readings(_ metrics: [Metric<State>]) -> Readings {
+    package func readings(_ metrics: [Metric<State>]) -> Readings {
         state.withLock { Readings(metrics, of: $0) }
     }
 
-    static let callMetrics: [Metric<State>] = [
+    package static let callMetrics: [Metric<State>] = [
         .counter(
             "rpc_calls_ended",
             "Calls to applications of this node, by result.",

@@ -1,20 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
 
 /// `POST /rpc/{member}/{method}`: calls a method of a member.
 ///
 /// With a `MemberChoice` in the query, `*` stands for the owner of its key, or else for its nearest
 /// member.
-struct CallRoute: Sendable {
+package struct CallRoute: Sendable {
     let access: NodeAccess
     let broker: CallBroker
     let admission: AccessControl
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess, broker: CallBroker, admission: AccessControl) {
+        self.access = access
+        self.broker = broker
+        self.admission = admission
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/rpc/{member}/{method}", for: .send, handle: call)
     }
 

@@ -2,8 +2,10 @@
 
 import Determinism
 import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Messaging
 import Reactor
@@ -12,9 +14,9 @@ import TextForms
 /// `GET /rpc/next` and `POST /rpc/{id}/reply`: an application leases calls and answers them.
 ///
 /// `GET /queries/next` and `POST /queries/{id}/answer` do the same for queries.
-struct WorkerRoute: Sendable {
+package struct WorkerRoute: Sendable {
     /// What an application takes.
-    enum Work: Sendable {
+    package enum Work: Sendable {
         case calls
         case queries
 
@@ -29,8 +31,13 @@ struct WorkerRoute: Sendable {
     let work: Work
     let broker: CallBroker
 
+    package init(work: Work, broker: CallBroker) {
+        self.work = work
+        self.broker = broker
+    }
+
     /// Adds the routes; call it before `CallRoute.add`, whose pattern matches the reply too.
-    func add(to router: inout Router) {
+    package func add(to router: inout Router) {
         switch work {
         case .calls:
             router.on(.get, "/rpc/next", for: .send, handle: next)

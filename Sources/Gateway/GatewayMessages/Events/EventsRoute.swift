@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Messaging
 import TextForms
 
 /// `GET /events`: events about members and messages, as server-sent events.
-struct EventsRoute: Sendable {
+package struct EventsRoute: Sendable {
     let feed: Feed
 
-    func add(to router: inout Router) {
+    package init(feed: Feed) { self.feed = feed }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/events", for: .read, handle: stream)
     }
 

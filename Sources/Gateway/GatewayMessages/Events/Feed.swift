@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
-import GatewayAPI
+package import Counting
+package import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import HTTPServer
 import JSONText
 package import Journal
 package import Logging
-import Memberlist
-import Messaging
+package import Memberlist
+package import Messaging
 import Reactor
 import Serf
 import Synchronization
@@ -56,10 +58,10 @@ package final class Feed: Sendable {
     /// Woken for each event, and `inboxTopic` for each message.
     let eventTopic = Topic()
     let inboxTopic = Topic()
-    let userEvents: EventReceiver
+    package let userEvents: EventReceiver
     private let state: Mutex<State>
     let journal: JournalStore?
-    let inboxStore: InboxStore?
+    package let inboxStore: InboxStore?
     private let fetches: FetchedMessages?
 
     package convenience init(limits: FeedLimits = FeedLimits()) {
@@ -114,7 +116,7 @@ package final class Feed: Sendable {
     /// Notes where the API listens, and runs `hook` when messages have come.
     ///
     /// The hook runs on the thread that brings the messages, and must not block.
-    func listen(
+    package func listen(
         at address: String,
         _ hook: @escaping @Sendable (_ arePings: Bool) -> Void
     ) {
@@ -127,7 +129,7 @@ package final class Feed: Sendable {
     // MARK: The node's thread
 
     /// Adds an event or a message of the node.
-    func hear(_ news: NodeEvent) {
+    package func hear(_ news: NodeEvent) {
         let now = WallClock.microseconds / 1_000
         switch news {
         case .changed(let event, let isSelf):
@@ -152,7 +154,7 @@ package final class Feed: Sendable {
     }
 
     /// Adds messages that have come over a lane together.
-    func take(_ arrivals: LaneArrivals) {
+    package func take(_ arrivals: LaneArrivals) {
         let now = WallClock.microseconds / 1_000
         func message(_ arrival: LaneArrivals.Message) -> InboxMessage {
             InboxMessage(arrival, from: arrivals.sender, atUnixMilliseconds: now)
@@ -166,7 +168,7 @@ package final class Feed: Sendable {
     }
 
     /// Adds messages that the node has sent to itself; see `NodeDelegate.receive(own:_:)`.
-    func take(
+    package func take(
         own received: [ReceivedMessage],
         _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
     ) -> OwnMessageStorage {
@@ -183,7 +185,7 @@ package final class Feed: Sendable {
     /// Adds an event that is neither about a member nor a message.
     ///
     /// Call this on any thread.
-    func append(_ type: EventType, _ body: some APIBody, named name: String? = nil) {
+    package func append(_ type: EventType, _ body: some APIBody, named name: String? = nil) {
         var json = JSONWriter(capacity: 256)
         json.write(body)
         state.withLock { $0.append(type, json.bytes, named: name) }
@@ -270,20 +272,20 @@ package final class Feed: Sendable {
     }
 
     /// The last position of a peer's lane that is stored.
-    func accepted(of peer: String) -> LanePosition? { inboxStore?.accepted(of: peer) }
+    package func accepted(of peer: String) -> LanePosition? { inboxStore?.accepted(of: peer) }
 
     /// See `NodeDelegate.hasRoomForMessages`.
-    var hasRoomForMessages: Bool { inboxStore?.hasRoom ?? true }
+    package var hasRoomForMessages: Bool { inboxStore?.hasRoom ?? true }
 
     /// Whether this feed, not the node, acknowledges messages.
-    var acknowledgesMessages: Bool { inboxStore != nil }
+    package var acknowledgesMessages: Bool { inboxStore != nil }
 
     /// Why messages cannot be stored at the moment; `nil` without trouble or without a journal.
-    var trouble: JournalError? { inboxStore?.trouble }
+    package var trouble: JournalError? { inboxStore?.trouble }
 
     /// Finds out why messages cannot be stored, also if none has come since; calls `completion` at
     /// once or on the journal's thread.
-    func findTrouble(_ completion: @escaping @Sendable (JournalError?) -> Void) {
+    package func findTrouble(_ completion: @escaping @Sendable (JournalError?) -> Void) {
         guard let journal, trouble == nil else { return completion(trouble) }
         journal.check(completion)
     }
@@ -339,9 +341,9 @@ package final class Feed: Sendable {
     }
 
     /// The number of messages that have reached the inbox since the start.
-    var messagesReceived: UInt64 { state.withLock { $0.inbox.next - $0.inbox.first } }
+    package var messagesReceived: UInt64 { state.withLock { $0.inbox.next - $0.inbox.first } }
 
-    var readings: Readings {
+    package var readings: Readings {
         let stored = journal?.statistics
         return state.withLock { Readings(Self.metrics, of: ($0, stored)) }
             + (inboxStore?.readings ?? InboxStore.noReadings)

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTPServer
 import JSONText
 import Journal
-import Memberlist
+package import Memberlist
 import Messaging
 import Reactor
 import Serf
@@ -30,7 +31,8 @@ extension Feed {
     }
 
     /// Adds the events of another member's `EventOutbox`, each once.
-    func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
+    package func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
+        -> [UInt8]
     {
         guard let batch = OutboxBatch(bytes) else {
             throw .failed("the request is not a user event")

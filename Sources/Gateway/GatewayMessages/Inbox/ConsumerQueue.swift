@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import DequeModule
 import Determinism
-import Journal
+import GatewayRequests
+package import Journal
 import Reactor
 import Synchronization
 
@@ -12,7 +13,7 @@ import Synchronization
 /// The journal decides which messages a consumer gets. A task for each name with waiting requests
 /// asks it for one request after the other, so a message goes to the request that has waited
 /// longest.
-final class ConsumerQueue: Sendable {
+package final class ConsumerQueue: Sendable {
     /// The number of requests that may wait; a further one is refused.
     static let waitingLimit = 1_024
 
@@ -64,7 +65,7 @@ final class ConsumerQueue: Sendable {
     private let alarm = Alarm()
     private let state = Mutex(State())
 
-    init(_ journal: JournalStore) { self.journal = journal }
+    package init(_ journal: JournalStore) { self.journal = journal }
 
     private static let metrics: [Metric<State>] = [
         .counter(
@@ -80,9 +81,9 @@ final class ConsumerQueue: Sendable {
         .gauge("consumers_waiting", "Consumers' requests waiting for a message.") { $0.waiting },
     ]
 
-    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+    package var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
     /// For a node without a journal.
-    static var noReadings: Readings { Readings(metrics, of: nil) }
+    package static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Leases messages, or waits for some; `nil` if too many requests wait already, or if the task
     /// is cancelled.
@@ -117,7 +118,7 @@ final class ConsumerQueue: Sendable {
     }
 
     /// Answers all waiting requests now, because the node ends; later ones do not wait.
-    func endWaits() {
+    package func endWaits() {
         state.withLock { $0.isEnding = true }
         wake()
     }
@@ -138,7 +139,7 @@ final class ConsumerQueue: Sendable {
 
     /// Has all waiting requests look for new messages; after a ping only those that want pings,
     /// because each look waits for the disk.
-    func wake(isPing: Bool = false) {
+    package func wake(isPing: Bool = false) {
         state.withLock { state in
             for line in state.lines.values
             where !isPing || line.requests.contains(where: \.wanted.pings) {

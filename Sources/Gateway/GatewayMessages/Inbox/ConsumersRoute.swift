@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Journal
 import Messaging
@@ -10,11 +11,13 @@ import Reactor
 
 /// Named consumers of the inbox: `POST /messages/ack`, `GET /consumers` and
 /// `DELETE /consumers/{name}`, `GET /messages/dead` and `DELETE /messages/dead/{number}`.
-struct ConsumersRoute: Sendable {
+package struct ConsumersRoute: Sendable {
     /// `nil` without a journal.
     let consumers: ConsumerQueue?
 
-    func add(to router: inout Router) {
+    package init(consumers: ConsumerQueue?) { self.consumers = consumers }
+
+    package func add(to router: inout Router) {
         let limit = Deadline.journal()
         router.on(.post, "/messages/ack", for: .send, within: limit, respond: acknowledge)
         router.on(.get, "/consumers", for: .read, within: limit, respond: list)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import DequeModule
 import Journal
 import Logging
@@ -13,7 +13,7 @@ import Synchronization
 ///
 /// It stores one batch at a time, and repeats a batch that fails, so no message overtakes another.
 /// A peer gets no acknowledgement before its messages are stored.
-final class InboxStore: Sendable {
+package final class InboxStore: Sendable {
     /// The size of one batch; a single arrival may be larger.
     private static let batchLimit: Amount = Amount(messages: 4_096, bytes: 8 << 20)
     /// Messages that wait and did not come by lane, since lanes have limits of their own.
@@ -156,7 +156,7 @@ final class InboxStore: Sendable {
     }
 
     /// Logs the messages that wait for a failing journal and that no sender has kept.
-    func reportUnstored() {
+    package func reportUnstored() {
         let count = state.withLock { state in
             guard state.trouble != nil else { return 0 }
             return state.waiting.reduce(0) { $0 + ($1.positions.isEmpty ? $1.messages.count : 0) }
@@ -329,5 +329,5 @@ extension MessageCarrier {
 }
 
 extension CountName {
-    static let inboxMessagesLost: Self = "inbox-messages-lost"
+    package static let inboxMessagesLost: Self = "inbox-messages-lost"
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Journal
 import Messaging
 import Reactor
 
 /// `GET /messages`: the messages that have reached this node.
-struct MessagesRoute: Sendable {
+package struct MessagesRoute: Sendable {
     /// A response ends with the message whose payload reaches this size.
     static let payloadBytes = 1024 * 1024
 
@@ -18,7 +19,13 @@ struct MessagesRoute: Sendable {
     let consumers: ConsumerQueue?
     let admission: AccessControl
 
-    func add(to router: inout Router) {
+    package init(feed: Feed, consumers: ConsumerQueue?, admission: AccessControl) {
+        self.feed = feed
+        self.consumers = consumers
+        self.admission = admission
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/messages", for: .read, handle: messages)
     }
 

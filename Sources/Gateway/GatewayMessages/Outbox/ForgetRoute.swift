@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Journal
-import Memberlist
+package import Memberlist
 import Serf
 import TextForms
 import Wire
@@ -15,18 +17,24 @@ import Wire
 /// Each node removes the member from its own list, ends its search for the member, and cancels the
 /// durable messages that wait for it. In a Serf cluster all members forget it (`serf force-leave
 /// -prune`); elsewhere, other programs with memberlist forget the dead by themselves.
-struct ForgetRoute: Sendable {
+package struct ForgetRoute: Sendable {
     let access: NodeAccess
     let history: MemberHistory
     /// `nil` without a journal.
     let outbox: Outbox?
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess, history: MemberHistory, outbox: Outbox?) {
+        self.access = access
+        self.history = history
+        self.outbox = outbox
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/members/{name}/forget", for: .operate, handle: forget)
     }
 
     /// Answers the call of another member with a `MemberHistory.Removal`.
-    func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+    package func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
         let name = String(decoding: body, as: UTF8.self)
         var removal = remove(name)
         if removal != .alive, await cancelMessages(for: name) != nil { removal = .removed }

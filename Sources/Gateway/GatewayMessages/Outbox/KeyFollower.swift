@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import GatewayCluster
 import Journal
 import Memberlist
 import Synchronization

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Determinism
-import GatewayAPI
+package import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTPServer
-import Journal
-import Logging
+package import Journal
+package import Logging
 import Memberlist
 import Reactor
 
 /// Keeps durable messages in the journal until they are delivered, expire or are cancelled.
 ///
 /// `OutboxDelivery` sends them, and `OutboxResults` tells those who wait what became of each.
-final class Outbox: Sendable {
+package final class Outbox: Sendable {
     /// What has become of an order that was stored.
     struct Stored: Sendable {
         let numbers: Range<UInt64>
@@ -37,7 +39,7 @@ final class Outbox: Sendable {
     private let follower: KeyFollower
     private let expiry: Alarm = Alarm()
 
-    init(
+    package init(
         _ journal: JournalStore,
         _ access: NodeAccess,
         _ receipts: DeliveryTracker,
@@ -50,26 +52,26 @@ final class Outbox: Sendable {
     }
 
     /// The numbers of the outbox and its journal.
-    var readings: Readings {
+    package var readings: Readings {
         results.readings + delivery.readings + follower.readings
             + Readings(JournalStatistics.metrics, of: journal.statistics)
     }
 
     /// For a node without a journal.
-    static var noReadings: Readings {
+    package static var noReadings: Readings {
         OutboxResults.noReadings + OutboxDelivery.noReadings + KeyFollower.noReadings
             + Readings(JournalStatistics.metrics, of: nil)
     }
 
     /// Starts with the messages that an earlier process has left.
-    func start() {
+    package func start() {
         Task { await expire() }
         Task { for recipient in try await recipients() { delivery.wake(recipient.name) } }
         followKeys()
     }
 
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
-    func membersChanged() {
+    package func membersChanged() {
         followKeys()
         delivery.membersChanged()
     }
@@ -77,7 +79,7 @@ final class Outbox: Sendable {
     private func followKeys() { follower.check(delivery.wake) }
 
     /// Answers the requests that wait for a batch, because the gateway ends.
-    func endWaits() { results.waits.end() }
+    package func endWaits() { results.waits.end() }
 
     // MARK: What waits
 
@@ -94,7 +96,7 @@ final class Outbox: Sendable {
     }
 
     /// Why the messages for a member wait, if there are any.
-    func reason(for recipient: String) -> OutboxReason { delivery.reason(for: recipient) }
+    package func reason(for recipient: String) -> OutboxReason { delivery.reason(for: recipient) }
 
     /// Returns the names for which no message may be stored; `nil` if all are members.
     ///

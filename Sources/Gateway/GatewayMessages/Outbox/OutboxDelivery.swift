@@ -3,6 +3,7 @@
 import Counting
 import Determinism
 import GatewayAPI
+import GatewayCluster
 import Journal
 import Logging
 import Memberlist

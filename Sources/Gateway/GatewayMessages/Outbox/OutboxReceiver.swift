@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Determinism
+package import GatewayCluster
 import Journal
-import Memberlist
+package import Memberlist
 import Messaging
 import Reactor
 import Synchronization
@@ -11,7 +12,7 @@ import Synchronization
 /// Puts the durable messages of other members into the inbox, each once.
 ///
 /// It answers `pingd.deliver` and `pingd.deliver-next`.
-final class OutboxReceiver: Sendable {
+package final class OutboxReceiver: Sendable {
     /// What the inbox has made of a batch.
     private struct Outcome {
         /// The first messages, which it has now; it has no room for the others.
@@ -34,7 +35,7 @@ final class OutboxReceiver: Sendable {
     private let queue: ReorderQueue = ReorderQueue()
     private let state: Mutex<State> = Mutex(State())
 
-    init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
+    package init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
 
     private var backlog: Int { feed.journal?.statistics.backlog.total.messages ?? 0 }
 
@@ -54,17 +55,20 @@ final class OutboxReceiver: Sendable {
         }
     ]
 
-    var readings: Readings { Readings(Self.metrics, of: isFull) }
+    package var readings: Readings { Readings(Self.metrics, of: isFull) }
 
     /// Stores a batch; its sender keeps the messages until this returns.
-    func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+    package func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
+    {
         guard let batch = OutboxBatch(bytes) else { throw .failed(OutboxBatch.refusal) }
         let reply = OutboxReply(to: batch.identity, await outboxes(of: request.caller))
         return try await accept(batch, of: request.caller, token: 0, reply)
     }
 
     /// Stores a batch directly after the one that its header names, or not at all.
-    func answerNext(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+    package func answerNext(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
+        -> [UInt8]
+    {
         guard let header = NextBatchHeader(bytes) else { throw .failed(OutboxBatch.refusal) }
         // The batch is read after the wait, so that a waiting call holds only the counted bytes.
         try await queue.wait(for: header.previous, of: request.caller, bytes: bytes.count)
@@ -153,7 +157,7 @@ final class OutboxReceiver: Sendable {
 }
 
 extension CountName {
-    static let inboxFull: Self = "inbox-full"
+    package static let inboxFull: Self = "inbox-full"
 }
 
 /// The highest number that has come of each outbox, by which repeated messages are recognised.

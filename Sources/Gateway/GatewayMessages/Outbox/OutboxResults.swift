@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Journal
 import Memberlist
 import Synchronization
@@ -78,5 +78,5 @@ final class OutboxResults: Sendable {
 }
 
 extension CountName {
-    static let outboxExpired: Self = "outbox-expired"
+    package static let outboxExpired: Self = "outbox-expired"
 }

@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Journal
 import Reactor
 
 /// `GET /outbox` lists the durable messages that wait; `DELETE /outbox/{name}` cancels a member's.
-struct OutboxRoute: Sendable {
+package struct OutboxRoute: Sendable {
     /// `nil` without a journal.
     let outbox: Outbox?
     let roster: Roster
 
-    func add(to router: inout Router) {
+    package init(outbox: Outbox?, roster: Roster) {
+        self.outbox = outbox
+        self.roster = roster
+    }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/outbox", for: .read, within: .journal(), respond: list)
         // A full share takes a hundred commits.
         let limit = Deadline.journal(after: .seconds(25))

@@ -2,6 +2,7 @@
 
 import DequeModule
 import Determinism
+import GatewayCluster
 import Journal
 import Memberlist
 import Reactor

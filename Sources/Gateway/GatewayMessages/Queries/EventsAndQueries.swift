@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
-import HTTPServer
+package import Counting
+package import GatewayCluster
+package import HTTPServer
 import Journal
 
 /// The parts behind user events and queries: what applications send to all members, and ask them.
 ///
 /// In a Serf cluster both go by Serf's gossip, so that its agents take part; otherwise by calls
 /// over lanes, which only pingd nodes have.
-struct EventsAndQueries: Sendable {
+package struct EventsAndQueries: Sendable {
     /// How long a node that stops goes on sending the events that it has accepted.
-    static let finishTimeout = Duration.seconds(2)
+    package static let finishTimeout = Duration.seconds(2)
 
     private let access: NodeAccess
     private let feed: Feed
@@ -20,7 +21,7 @@ struct EventsAndQueries: Sendable {
     /// The queries that wait for an application.
     private let queries = CallBroker()
 
-    init(_ access: NodeAccess, _ feed: Feed) {
+    package init(_ access: NodeAccess, _ feed: Feed) {
         self.access = access
         self.feed = feed
         let (journal, marks) = (feed.userEvents.journal, feed.userEvents.marks)
@@ -29,9 +30,9 @@ struct EventsAndQueries: Sendable {
         asker = QueryAsker(access)
     }
 
-    var readings: Readings { queries.readings(CallBroker.queryMetrics) }
+    package var readings: Readings { queries.readings(CallBroker.queryMetrics) }
 
-    func add(to routes: inout Router, keys: Idempotency) {
+    package func add(to routes: inout Router, keys: Idempotency) {
         UserEventRoute(access: access, feed: feed, outbox: outbox, gossip: gossip, keys: keys)
             .add(to: &routes)
         WorkerRoute(work: .queries, broker: queries).add(to: &routes)
@@ -39,13 +40,13 @@ struct EventsAndQueries: Sendable {
     }
 
     /// Takes the queries of other members.
-    var responder: QueryResponder { QueryResponder(access: access, broker: queries) }
+    package var responder: QueryResponder { QueryResponder(access: access, broker: queries) }
 
     /// Sends events to members that are back; call this when the member list changes.
-    func membersChanged() { outbox.membersChanged() }
+    package func membersChanged() { outbox.membersChanged() }
 
     /// Refuses further events, and waits until the members that are alive have the accepted ones.
-    func finish() async {
+    package func finish() async {
         outbox.end()
         gossip.end()
         let end = ContinuousClock.now + Self.finishTimeout

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Memberlist
-import Serf
+import GatewayCluster
+package import Memberlist
+package import Serf
 import Wire
 
 /// Has applications answer the queries of members, this node's own included.
 ///
 /// A query that no application takes is not answered.
-struct QueryResponder: Sendable {
+package struct QueryResponder: Sendable {
     let access: NodeAccess
     let broker: CallBroker
 
     /// Answers a query that comes over a lane.
-    func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+    package func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
+    {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
         return try await broker.answer(
             query.name,
@@ -23,7 +25,7 @@ struct QueryResponder: Sendable {
     }
 
     /// Takes a query of a Serf cluster; call this on the node's thread.
-    func take(_ query: GossipQuery) {
+    package func take(_ query: GossipQuery) {
         guard broker.isServed(query.name.text) else { return }
         let timeout = min(.nanoseconds(max(0, query.timeout)), SerfQuery.longestTimeout)
         let limit = QueryResponse.payloadLimit(

@@ -1,21 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
 
 /// `POST /send/batch` sends a message for each line of its body: all lines, or none.
 ///
 /// A batch is one job for the node's thread, or one commit of the journal. Its messages have no
 /// entries in the `DeliveryTracker`.
-struct BatchRoute: Sendable {
+package struct BatchRoute: Sendable {
     let access: NodeAccess
     let keys: Idempotency
     /// `nil` without a journal.
     let outbox: Outbox?
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess, keys: Idempotency, outbox: Outbox?) {
+        self.access = access
+        self.keys = keys
+        self.outbox = outbox
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/send/batch", for: .send, handle: send)
     }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import DequeModule
 import Determinism
 import GatewayAPI
+import GatewayRequests
 import Journal
 import Memberlist
 import Messaging
@@ -14,7 +15,7 @@ import Synchronization
 /// `receipt` events.
 ///
 /// Any thread may use it.
-final class DeliveryTracker: Sendable {
+package final class DeliveryTracker: Sendable {
     private struct State: Sendable {
         var messages = SentMessageCache()
         /// The requests that wait until no copy is pending, by the id of their message.
@@ -26,7 +27,7 @@ final class DeliveryTracker: Sendable {
     private let feed: Feed
     private let state = Mutex(State())
 
-    init(feed: Feed) { self.feed = feed }
+    package init(feed: Feed) { self.feed = feed }
 
     subscript(id: String) -> SentMessage? { state.withLock { $0.messages[id] } }
 
@@ -49,7 +50,7 @@ final class DeliveryTracker: Sendable {
     }
 
     /// Ends every wait, now and from now on.
-    func endWaits() {
+    package func endWaits() {
         state.withLock { state in
             state.isEnding = true
             state.waiters.finishAll()
@@ -95,7 +96,7 @@ final class DeliveryTracker: Sendable {
         .gauge("sends_remembered_bytes", "Approximate bytes of those results.") { $0.bytes },
     ]
 
-    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.messages) } }
+    package var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.messages) } }
 }
 
 /// The newest messages that the node has sent, by their id.

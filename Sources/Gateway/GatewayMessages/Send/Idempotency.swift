@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import GatewayAPI
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import JSONText
-import Journal
+package import Journal
 import Synchronization
 import WireSecurity
 
@@ -13,7 +14,7 @@ import WireSecurity
 ///
 /// The first request is carried out and its response stored; a repetition gets that response. A
 /// response that says that nothing was done is not stored, so the client can try again.
-final class Idempotency: Sendable {
+package final class Idempotency: Sendable {
     /// The header field of a repeated response.
     static let replayed = "Idempotency-Replayed"
 
@@ -31,7 +32,7 @@ final class Idempotency: Sendable {
     private let running: Mutex<[String: [UInt8]]> = Mutex([:])
     private let counts = Mutex(Counts())
 
-    init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
+    package init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
 
     /// Carries out a request, which may have a key.
     ///
@@ -156,7 +157,9 @@ final class Idempotency: Sendable {
         },
     ]
 
-    var readings: Readings { Readings(Self.metrics, of: (counts.withLock { $0 }, store.count)) }
+    package var readings: Readings {
+        Readings(Self.metrics, of: (counts.withLock { $0 }, store.count))
+    }
 }
 
 extension StoredResponse {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import HTTPServer
 import JSONText
 import Memberlist

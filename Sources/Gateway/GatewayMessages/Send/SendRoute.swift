@@ -1,22 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import JSONText
 import Journal
 import Memberlist
 
 /// `POST /send` sends a message to one, several or all other members; `GET /send/{id}` reports what
 /// became of it.
-struct SendRoute: Sendable {
+package struct SendRoute: Sendable {
     let access: NodeAccess
     let receipts: DeliveryTracker
     let keys: Idempotency
     /// `nil` without a journal.
     let outbox: Outbox?
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess, receipts: DeliveryTracker, keys: Idempotency, outbox: Outbox?)
+    {
+        self.access = access
+        self.receipts = receipts
+        self.keys = keys
+        self.outbox = outbox
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/send", for: .send, handle: send)
         router.on(.get, "/send/{id}", for: .read, handle: report)
     }
@@ -89,11 +99,16 @@ struct SendRoute: Sendable {
 }
 
 /// `POST /broadcast`: sends a small message to the other members, and waits for none of them.
-struct BroadcastRoute: Sendable {
+package struct BroadcastRoute: Sendable {
     let access: NodeAccess
     let keys: Idempotency
 
-    func add(to router: inout Router) {
+    package init(access: NodeAccess, keys: Idempotency) {
+        self.access = access
+        self.keys = keys
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/broadcast", for: .send, handle: broadcast)
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTP1
-import HTTPServer
+package import HTTP1
+package import HTTPServer
 import Reactor
 import Synchronization
 import TextForms
@@ -11,7 +11,7 @@ import TextForms
 /// Besides checking tokens, it keeps web pages of other sites from controlling the node through a
 /// browser on this machine. Such a request has a foreign `Origin` or `Sec-Fetch-Site`. If the
 /// page's own name resolves to this machine (DNS rebinding), it has a foreign `Host`.
-final class AccessPolicy: Sendable {
+package final class AccessPolicy: Sendable {
     private let tokens: [BearerToken]
     private let allowed: Set<Permission>
     let origins: AllowedOrigins
@@ -36,7 +36,7 @@ final class AccessPolicy: Sendable {
     ///   - settings: the tokens, the permissions and the names.
     ///   - isUnix: whether the API listens on a unix socket.
     ///   - machineName: a name that needs no setting.
-    convenience init(
+    package convenience init(
         _ settings: GatewaySettings,
         isUnix: Bool,
         machineName: String? = MachineName.current
@@ -49,7 +49,7 @@ final class AccessPolicy: Sendable {
     }
 
     /// The policy of the listener that serves only applications.
-    convenience init(forApplicationsOf settings: GatewaySettings) {
+    package convenience init(forApplicationsOf settings: GatewaySettings) {
         var isUnix = false
         if case .listener(let listener) = settings.proxyPlace { isUnix = listener.isUnix }
         self.init(settings, isUnix: isUnix, machineName: MachineName.current, .only)
@@ -228,31 +228,31 @@ final class AccessPolicy: Sendable {
 }
 
 /// Holds the current access policy for all HTTP threads.
-final class AccessControl: Sendable {
+package final class AccessControl: Sendable {
     /// Returns the response to a request without a valid token, given the usual refusal.
-    typealias Prompt = @Sendable (RequestHeadInfo, Response) -> Response
+    package typealias Prompt = @Sendable (RequestHeadInfo, Response) -> Response
 
     private let prompt: Prompt
     private let current: Mutex<AccessPolicy>
     private let replacements = Atomic<UInt64>(0)
 
-    init(_ policy: AccessPolicy, prompt: @escaping Prompt = { $1 }) {
+    package init(_ policy: AccessPolicy, prompt: @escaping Prompt = { $1 }) {
         current = Mutex(policy)
         self.prompt = prompt
     }
 
     /// Replaces the policy for all requests that come after this.
-    func replace(with policy: AccessPolicy) {
+    package func replace(with policy: AccessPolicy) {
         current.withLock { $0 = policy }
         // Must come second: a thread that applied the old policy then has an old version number.
         replacements.add(1, ordering: .sequentiallyConsistent)
     }
 
     /// Changes with each replacement.
-    @Sendable func version() -> UInt64 { replacements.load(ordering: .acquiring) }
+    @Sendable package func version() -> UInt64 { replacements.load(ordering: .acquiring) }
 
     /// - Returns: the refusal, or `nil` for an admitted request.
-    @Sendable func judge(_ head: RequestHeadInfo) -> Response? {
+    @Sendable package func judge(_ head: RequestHeadInfo) -> Response? {
         let policy = current.withLock { $0 }
         if let answer = policy.preflightAnswer(to: head) { return answer }
         guard let refusal = policy.refusal(of: head) else { return nil }
@@ -264,32 +264,32 @@ final class AccessControl: Sendable {
     }
 
     /// See `AllowedOrigins.change(for:)`.
-    @Sendable func fieldChange(for request: HeaderFields) -> Router.FieldChange? {
+    @Sendable package func fieldChange(for request: HeaderFields) -> Router.FieldChange? {
         current.withLock { $0 }.origins.change(for: request)
     }
 
     /// See `AccessPolicy.service(at:)`.
-    func service(at host: String) -> String? { current.withLock { $0 }.service(at: host) }
+    package func service(at host: String) -> String? { current.withLock { $0 }.service(at: host) }
 
     /// See `AccessPolicy.takesTokens`.
-    @Sendable func takesTokens() -> Bool { current.withLock { $0 }.takesTokens }
+    @Sendable package func takesTokens() -> Bool { current.withLock { $0 }.takesTokens }
 
     /// Whether the node permits this to anybody, whatever the token.
-    func allows(_ permission: Permission) -> Bool {
+    package func allows(_ permission: Permission) -> Bool {
         current.withLock { $0 }.allows(permission)
     }
 
     /// See `AccessPolicy.refusal(of:to:clientNames:)`.
     ///
     /// The request needs the permission from now on, so it ends if a reload takes that away.
-    func refusal(of permission: Permission, to request: Request) -> Problem? {
+    package func refusal(of permission: Permission, to request: Request) -> Problem? {
         request.require(permission.group)
         return current.withLock { $0 }
             .refusal(of: permission, to: request.fields, clientNames: request.clientNames)
     }
 
     /// See `AccessPolicy.permissions(of:clientNames:)`.
-    func permissions(of request: Request) -> [Permission] {
+    package func permissions(of request: Request) -> [Permission] {
         current.withLock { $0 }.permissions(of: request.fields, clientNames: request.clientNames)
     }
 }

@@ -13,10 +13,10 @@ package struct BearerToken: Equatable, Sendable {
         self.permissions = permissions
     }
 
-    var isEmpty: Bool { secret.isEmpty }
+    package var isEmpty: Bool { secret.isEmpty }
 
     /// Whether an `Authorization` field can carry the secret: only visible ASCII.
-    var isUsable: Bool { secret.allSatisfy { (0x21...0x7E).contains($0) } }
+    package var isUsable: Bool { secret.allSatisfy { (0x21...0x7E).contains($0) } }
 
     /// Whether these `Authorization` fields are exactly one that shows the secret.
     func matches(_ fields: [String]) -> Bool { [self].shown(in: fields) != nil }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Memberlist
+package import Memberlist
 import TextForms
 
 /// Finds the name that a mistyped one probably means.
-enum NearestName {
+package enum NearestName {
     /// Bytes of the longest names that are compared, because a comparison takes time in proportion.
     static let longestName = 128
     /// Names that are compared at most, so that a wrong name does not hold up an HTTP thread.
@@ -14,7 +14,7 @@ enum NearestName {
     ///
     /// Upper and lower case are equal. If no name is that near, a name with or without a domain
     /// counts: `db-1` for `db-1.example.com`.
-    static func find(_ name: String, among names: some Collection<String>) -> String? {
+    package static func find(_ name: String, among names: some Collection<String>) -> String? {
         guard (1...longestName).contains(name.utf8.count) else { return nil }
         let names = names.prefix(comparedNames).lazy.filter { $0.utf8.count <= longestName }
         // Two letters that were exchanged are two edits.
@@ -37,7 +37,7 @@ enum NearestName {
 
 extension Problem {
     /// The problem of a request for a member that `snapshot` does not have; names the nearest one.
-    static func noSuchMember(_ name: String, in snapshot: MemberSnapshot) -> Problem {
+    package static func noSuchMember(_ name: String, in snapshot: MemberSnapshot) -> Problem {
         let names = snapshot.members.lazy.map(\.name)
         return .noSuchMember(name, nearest: NearestName.find(name, among: names))
     }

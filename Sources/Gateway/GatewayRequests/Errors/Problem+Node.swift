@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
+package import GatewayAPI
 import HTTP1
 import HTTPServer
-import Journal
-import Memberlist
+package import Journal
+package import Memberlist
 import TextForms
 
 /// The node and the members it knows.
 extension Problem {
     /// A packet or a stream has room for `limit` bytes.
-    static func payloadTooLarge(limit: Int) -> Problem {
+    package static func payloadTooLarge(limit: Int) -> Problem {
         let detail = "The message is larger than \(limit) bytes, the limit for this way of sending."
         return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
     }
 
-    static func unknownMembers(_ names: [String]) -> Problem {
+    package static func unknownMembers(_ names: [String]) -> Problem {
         let detail = "No member is called \(list(names)); nothing was sent."
         return Problem(.notFound, "unknown-member", detail).with(\.members, names)
     }
 
-    static func membersNotAlive(_ names: [String]) -> Problem {
+    package static func membersNotAlive(_ names: [String]) -> Problem {
         let detail =
             "\(list(names)) \(names.count == 1 ? "is" : "are") dead or left; nothing was sent."
         return Problem(.conflict, "member-not-alive", detail, retry: .possible)
@@ -28,12 +28,16 @@ extension Problem {
     }
 
     /// The first five names, and how many more there are.
-    static func list(_ names: [String]) -> String {
+    package static func list(_ names: [String]) -> String {
         let shown = names.prefix(5).map { "\"\($0)\"" }.joined(separator: ", ")
         return names.count > 5 ? "\(shown) and \(names.count - 5) more" : shown
     }
 
-    static let nodeStopped = Problem(.serviceUnavailable, "node-stopped", "The node has stopped.")
+    package static let nodeStopped = Problem(
+        .serviceUnavailable,
+        "node-stopped",
+        "The node has stopped."
+    )
 
     /// The node has stopped while the request was in progress.
     static let nodeStopping: Problem = Problem(
@@ -43,14 +47,14 @@ extension Problem {
     )
 
     /// The node's thread did not answer in time, and may have begun.
-    static let nodeUnresponsive = Problem(
+    package static let nodeUnresponsive = Problem(
         .serviceUnavailable,
         "node-unresponsive",
         "The node did not respond in time; the request may have been carried out."
     )
 
     /// The node's thread did not come to the request in time, and will not carry it out.
-    static let nodeNotReached = Problem(
+    package static let nodeNotReached = Problem(
         .serviceUnavailable,
         "node-unresponsive",
         "The node did not respond in time; nothing was done.",
@@ -60,28 +64,28 @@ extension Problem {
     /// The problem of a request that the node's thread did not answer in time.
     ///
     /// A request that the thread has not begun is given up.
-    static func late(_ claim: RequestClaim) -> Problem {
+    package static func late(_ claim: RequestClaim) -> Problem {
         claim.take() ? .nodeNotReached : .nodeUnresponsive
     }
 
     /// A node that leaves takes no further changes.
-    static let leaving = Problem(.conflict, "leaving", "The node is leaving the cluster.")
+    package static let leaving = Problem(.conflict, "leaving", "The node is leaving the cluster.")
 
     /// `nearest` is the name that was probably meant; see `noSuchMember(_:in:)`.
-    static func noSuchMember(_ name: String, nearest: String? = nil) -> Problem {
+    package static func noSuchMember(_ name: String, nearest: String? = nil) -> Problem {
         let hint = nearest.map { "; the nearest name is \"\($0)\"" } ?? ""
         return Problem(.notFound, "unknown-member", "No member is called \"\(name)\"\(hint).")
             .with(\.members, [name])
     }
 
     /// Only a member that died or left can be forgotten.
-    static func memberAlive(_ name: String) -> Problem {
+    package static func memberAlive(_ name: String) -> Problem {
         let detail = "\"\(name)\" is alive; only dead members and members that left can be removed."
         return Problem(.conflict, "member-alive", detail).with(\.members, [name])
     }
 
     /// The node has not found its cluster, so an answer about all members would be a guess.
-    static let membersNotKnown = Problem(
+    package static let membersNotKnown = Problem(
         .serviceUnavailable,
         "members-not-known",
         "The node has not found the members of its cluster yet; nothing was done.",
@@ -89,34 +93,34 @@ extension Problem {
     )
 
     /// The request needs a member of the cluster, and the gateway's source is an observer.
-    static let onlyObserving = Problem(
+    package static let onlyObserving = Problem(
         .conflict,
         "only-observing",
         "This node only observes its cluster (--observe); the request needs one that has joined."
     )
 
     /// No member is alive or suspect, not even this node.
-    static let noLiveMember = Problem(
+    package static let noLiveMember = Problem(
         .serviceUnavailable,
         "no-live-member",
         "No member is alive, so the key has no owner.",
         retry: .possible
     )
 
-    static let noOwnerWithTags: Problem = Problem(
+    package static let noOwnerWithTags: Problem = Problem(
         .serviceUnavailable,
         "no-live-member",
         "No live member has these tags, so the key has no owner.",
         retry: .possible
     )
 
-    static func noInstanceWithTags(_ service: String) -> Problem {
+    package static func noInstanceWithTags(_ service: String) -> Problem {
         let detail = "No healthy instance of \"\(service)\" has these tags; nothing was done."
         return Problem(.serviceUnavailable, "no-live-member", detail, retry: .possible)
     }
 
     /// No address of a join could be reached.
-    static func joinFailed(_ results: [JoinResultBody]) -> Problem {
+    package static func joinFailed(_ results: [JoinResultBody]) -> Problem {
         let detail =
             results.count == 1
             ? "\(results[0].address) could not be joined: \(results[0].error ?? "it failed")."
@@ -132,25 +136,25 @@ extension Problem {
     /// The node has no keyring.
     ///
     /// If it began to encrypt in a running cluster, the other members could not read its packets.
-    static let notEncrypted = Problem(
+    package static let notEncrypted = Problem(
         .conflict,
         "not-encrypted",
         "This node does not encrypt gossip, so it has no keys; start it with --key or --keyring."
     )
 
-    static func unknownKey(_ id: String) -> Problem {
+    package static func unknownKey(_ id: String) -> Problem {
         Problem(.notFound, "unknown-key", "This node has no key with the id \(id).")
     }
 
     /// The primary key cannot be removed: the node encrypts with it.
-    static func primaryKey(_ id: String) -> Problem {
+    package static func primaryKey(_ id: String) -> Problem {
         let detail =
             "\(id) is the primary key, which encrypts; make another key the primary one "
             + "first, on all members."
         return Problem(.conflict, "primary-key", detail)
     }
 
-    static func keyringFull(limit: Int) -> Problem {
+    package static func keyringFull(limit: Int) -> Problem {
         Problem(
             .conflict,
             "keyring-full",
@@ -159,13 +163,13 @@ extension Problem {
     }
 
     /// The keyring's file could not be written.
-    static func keyringNotSaved(_ reason: String) -> Problem {
+    package static func keyringNotSaved(_ reason: String) -> Problem {
         let detail = "Nothing was changed: \(reason)".asSentence
         return Problem(.internalServerError, "keyring-not-saved", detail, retry: .possible)
     }
 
     /// Another change reached the node's keyring at the same time.
-    static let keysChanged = Problem(
+    package static let keysChanged = Problem(
         .conflict,
         "keys-changed",
         "Another request changed the keys at the same time; list them, then try again.",
@@ -175,7 +179,7 @@ extension Problem {
 
 /// The journal, and the consumers and the outbox in it.
 extension Problem {
-    static func journal(_ error: JournalError) -> Problem {
+    package static func journal(_ error: JournalError) -> Problem {
         let detail = "Nothing was done: \(error)".asSentence
         switch error {
         case .tooLarge(_, let limit):
@@ -195,20 +199,20 @@ extension Problem {
         "The disk did not respond in time; the request may have been carried out."
     )
 
-    static let noJournal = Problem(
+    package static let noJournal = Problem(
         .conflict,
         "no-journal",
         "This request needs a data directory; start the node with --data-dir."
     )
 
-    static let backupUnderWay = Problem(
+    package static let backupUnderWay = Problem(
         .tooManyRequests,
         "overloaded",
         "Another backup is in progress; try again when it has ended.",
         retry: .afterOneSecond
     )
 
-    static func outboxFull(for member: String, holding held: Amount, _ reason: OutboxReason)
+    package static func outboxFull(for member: String, holding held: Amount, _ reason: OutboxReason)
         -> Problem
     {
         let detail =
@@ -218,23 +222,23 @@ extension Problem {
             .with(\.members, [member])
     }
 
-    static func otherTopics(_ topics: [String], of consumer: String) -> Problem {
+    package static func otherTopics(_ topics: [String], of consumer: String) -> Problem {
         let own = topics.isEmpty ? "all messages" : "the topics \(list(topics))"
         let detail =
             "The consumer \"\(consumer)\" was created for \(own); use another name, or delete it."
         return Problem(.conflict, "consumer-topics-differ", detail).with(\.field, "topic")
     }
 
-    static func noSuchConsumer(_ name: String) -> Problem {
+    package static func noSuchConsumer(_ name: String) -> Problem {
         Problem(.notFound, "unknown-consumer", "No consumer is called \"\(name)\".")
     }
 
-    static func noSuchDeadLetter(_ number: UInt64) -> Problem {
+    package static func noSuchDeadLetter(_ number: UInt64) -> Problem {
         let detail = "There is no dead letter with the number \(number)."
         return Problem(.notFound, "unknown-message", detail)
     }
 
-    static func tooManyConsumers(_ limit: Int) -> Problem {
+    package static func tooManyConsumers(_ limit: Int) -> Problem {
         let detail =
             "There are already \(limit) consumers, which is the limit; delete one that "
             + "you no longer use."
@@ -242,7 +246,7 @@ extension Problem {
     }
 
     /// The queue of consumers' requests is full.
-    static let tooManyWaiting = Problem(
+    package static let tooManyWaiting = Problem(
         .tooManyRequests,
         "overloaded",
         "Too many requests of consumers already wait for messages.",
@@ -252,7 +256,7 @@ extension Problem {
 
 extension Problem {
     /// Runs work with the journal, and throws its failure as a problem.
-    static func fromJournal<Value>(
+    package static func fromJournal<Value>(
         _ work: () async throws(JournalError) -> Value
     ) async throws(Problem) -> Value {
         do { return try await work() } catch { throw .journal(error) }
@@ -261,7 +265,9 @@ extension Problem {
 
 extension JournalStore {
     /// Performs an operation for a route.
-    func answer<Answer>(to operation: JournalOperation<Answer>) async throws(Problem) -> Answer {
+    package func answer<Answer>(to operation: JournalOperation<Answer>) async throws(Problem)
+        -> Answer
+    {
         do { return try await perform(operation) } catch { throw .journal(error) }
     }
 }

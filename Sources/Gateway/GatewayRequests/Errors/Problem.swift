@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
-import HTTP1
-import HTTPServer
+package import GatewayAPI
+package import HTTP1
+package import HTTPServer
 import JSONText
 
 /// Why a request failed: everything that its client gets.
 ///
 /// The extensions have one function or constant for each error, with its status, code and sentence.
 /// `docs/errors.md` and `openapi.yaml` list the codes; `GatewayTests` compare them.
-struct Problem: Error, Equatable, Sendable {
+package struct Problem: Error, Equatable, Sendable {
     let status: HTTPStatus
-    private(set) var body: ProblemBody
+    package private(set) var body: ProblemBody
     /// Header fields beside `Content-Type`.
     private(set) var fields: HeaderFields
 
@@ -21,7 +21,7 @@ struct Problem: Error, Equatable, Sendable {
     ///   - detail: one sentence for people.
     ///   - retry: whether the same request may succeed later.
     ///   - fields: header fields beside `Content-Type` and `Retry-After`.
-    init(
+    package init(
         _ status: HTTPStatus,
         _ code: String,
         _ detail: String,
@@ -41,21 +41,23 @@ struct Problem: Error, Equatable, Sendable {
     }
 
     /// The same problem with one more member in its body.
-    func with<Value>(_ member: WritableKeyPath<ProblemBody, Value?>, _ value: Value?) -> Problem {
+    package func with<Value>(_ member: WritableKeyPath<ProblemBody, Value?>, _ value: Value?)
+        -> Problem
+    {
         var problem = self
         problem.body[keyPath: member] = value
         return problem
     }
 
     /// The same problem of one line of a batch, which its sentence names.
-    func inLine(_ number: Int) -> Problem {
+    package func inLine(_ number: Int) -> Problem {
         var problem = with(\.line, number)
         problem.body.detail = "Line \(number): \(body.detail)"
         return problem
     }
 
     /// The response, `application/problem+json` (RFC 9457).
-    var response: Response {
+    package var response: Response {
         var json = JSONWriter()
         json.write(body)
         json.endLine()
@@ -69,18 +71,18 @@ struct Problem: Error, Equatable, Sendable {
 /// Requests that cannot be read.
 extension Problem {
     /// `field` names the member of the body, or the parameter, that is wrong.
-    static func invalidRequest(field: String?, reason: String) -> Problem {
+    package static func invalidRequest(field: String?, reason: String) -> Problem {
         Problem(.badRequest, "invalid-request", reason).with(\.field, field)
     }
 
     /// The request has only the parameters in `known`.
-    static func unknownParameter(_ name: String, known: [String]) -> Problem {
+    package static func unknownParameter(_ name: String, known: [String]) -> Problem {
         let step = known.isEmpty ? "this request has none." : "use \(known.alternatives)."
         return unknown("parameter", name, among: known, otherwise: step)
     }
 
     /// The body has only the fields in `known`; `step` says what to write if none is similar.
-    static func unknownField(
+    package static func unknownField(
         _ name: String,
         known: [String],
         otherwise step: String? = nil
@@ -100,7 +102,7 @@ extension Problem {
         return .invalidRequest(field: name, reason: reason)
     }
 
-    static func unsupportedMediaType(
+    package static func unsupportedMediaType(
         _ type: String,
         accepted: [String] = ["application/json", "application/octet-stream"]
     ) -> Problem {
@@ -123,7 +125,7 @@ extension Problem {
     }
 
     /// The HTTP server refuses the request by itself.
-    static func server(_ problem: ServerProblem) -> Problem {
+    package static func server(_ problem: ServerProblem) -> Problem {
         var sentence = problem.sentence
         if problem.status == .notFound {
             sentence = "\(sentence.dropLast()); GET /openapi.yaml lists all paths."
@@ -182,14 +184,14 @@ extension Problem {
     }
 
     /// No client may call the method, whatever its permissions.
-    static let reservedMethod = Problem(
+    package static let reservedMethod = Problem(
         .forbidden,
         "not-permitted",
         "Methods that begin with \"pingd.\" are reserved for nodes; use another name."
     )
 
     /// The token lacks the permission, or `--http-allow` does.
-    static func notPermitted(_ permission: Permission, isTokenAtFault: Bool) -> Problem {
+    package static func notPermitted(_ permission: Permission, isTokenAtFault: Bool) -> Problem {
         let detail =
             isTokenAtFault
             ? "This request needs the permission \(permission), which this token lacks."

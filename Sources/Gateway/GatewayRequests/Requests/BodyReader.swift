@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import JSONText
+package import JSONText
 
 /// Reads the members of the JSON object in a request's body; every refusal names the member.
-struct BodyReader {
+package struct BodyReader {
     /// The depth of nested arrays and objects in a body.
     static let maximumDepth = 64
     /// Characters of a refused number that the refusal shows.
@@ -20,7 +20,7 @@ struct BodyReader {
     private var lists: [(spelling: Range<Int>, names: [String])] = []
 
     /// Enters the object.
-    init(_ body: [UInt8]) throws(Problem) {
+    package init(_ body: [UInt8]) throws(Problem) {
         guard !body.isEmpty else {
             throw .invalidRequest(
                 field: nil,
@@ -32,12 +32,12 @@ struct BodyReader {
     }
 
     /// Prepares for a body with an object in each line; call `enterObject(in:)` for each.
-    init(lines body: [UInt8]) {
+    package init(lines body: [UInt8]) {
         reader = JSONReader(body, maximumDepth: Self.maximumDepth)
     }
 
     /// Enters the object in a part of the body, as if that part were the whole body.
-    mutating func enterObject(in range: Range<Int>) throws(Problem) {
+    package mutating func enterObject(in range: Range<Int>) throws(Problem) {
         text = range
         reader.restart(in: try BodyText.json(in: range, of: reader.bytes))
         let kind = try take { reader throws(JSONError) in try reader.kind() }
@@ -51,7 +51,7 @@ struct BodyReader {
     }
 
     /// Reads a body that is one JSON object with any members.
-    static func object(_ body: [UInt8], maximumDepth: Int) throws(Problem) -> JSONTree {
+    package static func object(_ body: [UInt8], maximumDepth: Int) throws(Problem) -> JSONTree {
         var reader: JSONReader = JSONReader(body, maximumDepth: maximumDepth)
         reader.restart(in: try BodyText.json(in: body.indices, of: body))
         do throws(JSONError) {
@@ -65,15 +65,15 @@ struct BodyReader {
     }
 
     /// The name of the next member, `nil` at the end of the body; read its value next.
-    mutating func nextName() throws(Problem) -> String? {
+    package mutating func nextName() throws(Problem) -> String? {
         guard let field = try nextField() else { return nil }
         return name(of: field)
     }
 
-    func name(of field: JSONString) -> String { reader.text(of: field) }
+    package func name(of field: JSONString) -> String { reader.text(of: field) }
 
     /// Like `nextName()`, for members that each line of a batch may have.
-    mutating func nextField() throws(Problem) -> JSONString? {
+    package mutating func nextField() throws(Problem) -> JSONString? {
         if let name = try take({ reader throws(JSONError) in try reader.nextCheckedKey() }) {
             return name
         }
@@ -81,23 +81,23 @@ struct BodyReader {
         return nil
     }
 
-    mutating func string(_ field: String) throws(Problem) -> String {
+    package mutating func string(_ field: String) throws(Problem) -> String {
         try expect(.string, field, "a string")
         return try take { reader throws(JSONError) in try reader.string() }
     }
 
     /// Reads the bytes of a string.
-    mutating func utf8(_ field: String) throws(Problem) -> [UInt8] {
+    package mutating func utf8(_ field: String) throws(Problem) -> [UInt8] {
         try expect(.string, field, "a string")
         return try take { reader throws(JSONError) in try reader.utf8() }
     }
 
-    mutating func bool(_ field: String) throws(Problem) -> Bool {
+    package mutating func bool(_ field: String) throws(Problem) -> Bool {
         try expect(.bool, field, "true or false")
         return try take { reader throws(JSONError) in try reader.bool() }
     }
 
-    mutating func unsigned(_ field: String) throws(Problem) -> UInt64 {
+    package mutating func unsigned(_ field: String) throws(Problem) -> UInt64 {
         if let value = reader.plainUnsigned() { return value }
         let wanted: StaticString = "a whole number from 0 to 18446744073709551615"
         try expect(.number, field, wanted)
@@ -110,7 +110,7 @@ struct BodyReader {
     }
 
     /// Reads an array of whole numbers.
-    mutating func numbers(_ field: String, atMost limit: Int) throws(Problem) -> [UInt64] {
+    package mutating func numbers(_ field: String, atMost limit: Int) throws(Problem) -> [UInt64] {
         try expect(.array, field, "an array of whole numbers")
         try take { reader throws(JSONError) in try reader.enterArray() }
         var numbers: [UInt64] = []
@@ -127,18 +127,18 @@ struct BodyReader {
     }
 
     /// Enters the next value if it is an object; `nextInnerName()` then reads its members.
-    mutating func enterInnerObject() throws(Problem) -> Bool {
+    package mutating func enterInnerObject() throws(Problem) -> Bool {
         guard try kind() == .object else { return false }
         try take { reader throws(JSONError) in try reader.enterObject() }
         return true
     }
 
-    mutating func nextInnerName() throws(Problem) -> String? {
+    package mutating func nextInnerName() throws(Problem) -> String? {
         try take { reader throws(JSONError) in try reader.nextKey() }
     }
 
     /// Reads the name of a recipient, or a non-empty array of names.
-    mutating func names(_ field: String) throws(Problem) -> [String] {
+    package mutating func names(_ field: String) throws(Problem) -> [String] {
         for index in lists.indices where reader.skip(ifSpeltLike: lists[index].spelling) {
             return lists[index].names
         }
@@ -155,7 +155,7 @@ struct BodyReader {
     }
 
     /// Reads an object whose values are strings.
-    mutating func tags(_ field: String) throws(Problem) -> [(String, String)] {
+    package mutating func tags(_ field: String) throws(Problem) -> [(String, String)] {
         try expect(.object, field, "an object of tags")
         try take { reader throws(JSONError) in try reader.enterObject() }
         var tags: [(String, String)] = []
@@ -166,7 +166,7 @@ struct BodyReader {
     }
 
     /// Reads a string or a non-empty array of strings; an empty string is refused.
-    mutating func strings(
+    package mutating func strings(
         _ field: String,
         of wanted: StaticString,
         ifEmpty hint: String
@@ -187,7 +187,7 @@ struct BodyReader {
     }
 
     /// Reads a value of any kind and removes its white space.
-    mutating func compactValue() throws(Problem) -> [UInt8] {
+    package mutating func compactValue() throws(Problem) -> [UInt8] {
         try take { reader throws(JSONError) in try reader.compactValue() }
     }
 

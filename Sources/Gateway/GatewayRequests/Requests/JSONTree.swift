@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import JSONText
+package import JSONText
 
 /// A JSON value of metadata or a merge patch: objects by their members, other values as spelt.
-enum JSONTree: Equatable, Sendable {
-    struct Member: Equatable, Sendable {
-        let key: String
-        var value: JSONTree
+package enum JSONTree: Equatable, Sendable {
+    package struct Member: Equatable, Sendable {
+        package let key: String
+        package var value: JSONTree
+
+        package init(key: String, value: JSONTree) {
+            self.key = key
+            self.value = value
+        }
 
         /// Compares the bytes of keys; `==` would also equate other spellings of a character.
-        func isCalled(_ name: String) -> Bool { key.utf8.elementsEqual(name.utf8) }
+        package func isCalled(_ name: String) -> Bool { key.utf8.elementsEqual(name.utf8) }
     }
 
     case object([Member])
@@ -17,7 +22,7 @@ enum JSONTree: Equatable, Sendable {
     case other([UInt8])
 
     /// Reads the next value; the reader limits the depth.
-    init(in reader: inout JSONReader) throws(JSONError) {
+    package init(in reader: inout JSONReader) throws(JSONError) {
         guard try reader.kind() == .object else {
             self = .other(try reader.compactValue())
             return
@@ -31,29 +36,29 @@ enum JSONTree: Equatable, Sendable {
     }
 
     /// The value of an object's member.
-    subscript(key: String) -> JSONTree? {
+    package subscript(key: String) -> JSONTree? {
         guard case .object(let members) = self else { return nil }
         return members.first { $0.isCalled(key) }?.value
     }
 
     private static let null = JSONTree.other(Array("null".utf8))
-    static let `true` = JSONTree.other(Array("true".utf8))
+    package static let `true` = JSONTree.other(Array("true".utf8))
 
-    static func string(_ text: String) -> JSONTree {
+    package static func string(_ text: String) -> JSONTree {
         var json = JSONWriter(capacity: text.utf8.count + 2)
         json.string(text)
         return .other(json.bytes)
     }
 
     /// The characters of a string; `nil` for any other value.
-    var string: String? {
+    package var string: String? {
         guard case .other(let bytes) = self else { return nil }
         var reader = JSONReader(bytes)
         return try? reader.string()
     }
 
     /// The value as the text of a tag: a string's characters, or a number or Boolean as spelt.
-    var text: String? {
+    package var text: String? {
         guard case .other(let bytes) = self, bytes.first != UInt8(ascii: "["), !isNull else {
             return nil
         }
@@ -63,7 +68,7 @@ enum JSONTree: Equatable, Sendable {
     private var isNull: Bool { self == Self.null }
 
     /// Applies a merge patch to this value (RFC 7396 §2), in time proportional to both.
-    func merged(with patch: JSONTree) -> JSONTree {
+    package func merged(with patch: JSONTree) -> JSONTree {
         guard case .object(let changes) = patch else { return patch }
         var present: [Member] = []
         if case .object(let members) = self { present = members }
@@ -94,13 +99,13 @@ enum JSONTree: Equatable, Sendable {
     }
 
     /// The JSON text, without white space.
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         var json = JSONWriter(capacity: 512)
         write(to: &json)
         return json.bytes
     }
 
-    func write(to json: inout JSONWriter) {
+    package func write(to json: inout JSONWriter) {
         switch self {
         case .other(let bytes): json.raw(bytes[...])
         case .object(let members):

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import HTTP1
-import HTTPServer
+package import HTTP1
+package import HTTPServer
 import TextForms
 
 /// How to read a request's body.
-enum BodyType: Equatable {
+package enum BodyType: Equatable {
     case json
     case bytes
 
@@ -15,7 +15,7 @@ enum BodyType: Equatable {
     /// Refuses a body with a content coding; a refusal names the `accepted` types.
     ///
     /// A body without a type counts as JSON, and so does the type that `curl -d` sends by itself.
-    init(_ request: Request, accepted: [String] = Self.names) throws(Problem) {
+    package init(_ request: Request, accepted: [String] = Self.names) throws(Problem) {
         try request.requireNoCoding()
         // The usual spelling needs no parsing.
         guard let field = request.fields["Content-Type"], field != "application/json" else {
@@ -37,14 +37,14 @@ enum BodyType: Equatable {
 
 extension Request {
     /// Refuses a body that is compressed.
-    func requireNoCoding() throws(Problem) {
+    package func requireNoCoding() throws(Problem) {
         if let coding = fields["Content-Encoding"], coding.lowercased() != "identity" {
             throw .unsupportedContentCoding(coding)
         }
     }
 
     /// Refuses a body that is not read as JSON.
-    func requireJSON() throws(Problem) {
+    package func requireJSON() throws(Problem) {
         let accepted = ["application/json"]
         guard try BodyType(self, accepted: accepted) == .json else {
             throw .unsupportedMediaType("application/octet-stream", accepted: accepted)
@@ -52,7 +52,7 @@ extension Request {
     }
 
     /// Refuses a body that says anything; `what` needs none.
-    func requireNoMembers(of what: String) throws(Problem) {
+    package func requireNoMembers(of what: String) throws(Problem) {
         guard !body.isEmpty else { return }
         try requireJSON()
         var reader = try BodyReader(body)
@@ -115,14 +115,14 @@ enum BodyText {
 /// Parameters that several routes have.
 extension Query {
     /// Refuses all parameters but these: a misspelt one must not silently mean something else.
-    func allow(_ names: String...) throws(Problem) {
+    package func allow(_ names: String...) throws(Problem) {
         for pair in pairs where !names.contains(pair.name) {
             throw .unknownParameter(pair.name, known: names)
         }
     }
 
     /// The value of a parameter that may be given once; `nil` without it.
-    func single(_ name: String) throws(Problem) -> String? {
+    package func single(_ name: String) throws(Problem) -> String? {
         let values = all(name)
         guard values.count <= 1 else {
             throw .invalidRequest(field: name, reason: "\(name) is given twice; use it once.")
@@ -131,14 +131,14 @@ extension Query {
     }
 
     /// The number of a message or event in a parameter that may be given once.
-    func sequenceNumber(_ name: String) throws(Problem) -> UInt64? {
+    package func sequenceNumber(_ name: String) throws(Problem) -> UInt64? {
         guard let text = try single(name) else { return nil }
         return try SequenceText.read(text, field: name)
     }
 
     /// The parameter `since`, a duration back from `now` or a point in time; both in milliseconds
     /// since 1970.
-    func since(now: Int64) throws(Problem) -> Int64? {
+    package func since(now: Int64) throws(Problem) -> Int64? {
         guard let text = try single("since") else { return nil }
         if let duration = Duration(unlimited: text) {
             return now - Int64(duration / .milliseconds(1))
@@ -161,7 +161,7 @@ extension Query {
     }
 
     /// The parameter `wait`: how long the request may wait for news.
-    func wait() throws(Problem) -> Duration? {
+    package func wait() throws(Problem) -> Duration? {
         guard let text = try single("wait") else { return nil }
         guard let wait = Duration(text: text), wait <= GatewaySettings.longestWait else {
             throw .invalidRequest(
@@ -174,7 +174,7 @@ extension Query {
     }
 
     /// The only parameter `timeout`, from `1ms` to `60s`.
-    func timeout(standard: Duration) throws(Problem) -> Duration {
+    package func timeout(standard: Duration) throws(Problem) -> Duration {
         try allow("timeout")
         guard let text = try single("timeout") else { return standard }
         return try Duration.timeout(text)
@@ -185,7 +185,7 @@ extension Duration {
     private static let timeouts = Duration.milliseconds(1) ... .seconds(60)
 
     /// Reads the `timeout` of a request.
-    static func timeout(_ text: String) throws(Problem) -> Duration {
+    package static func timeout(_ text: String) throws(Problem) -> Duration {
         guard let timeout = Duration(text: text), timeouts.contains(timeout) else {
             throw .invalidRequest(
                 field: "timeout",
@@ -197,7 +197,7 @@ extension Duration {
     }
 
     /// Reads a duration within a range; a refusal shows `example`.
-    static func read(
+    package static func read(
         _ text: String,
         field: String,
         in range: ClosedRange<Duration>,
@@ -215,8 +215,8 @@ extension Duration {
 }
 
 /// Numbers of messages and events, as clients give them back.
-enum SequenceText {
-    static func read(_ text: String, field: String) throws(Problem) -> UInt64 {
+package enum SequenceText {
+    package static func read(_ text: String, field: String) throws(Problem) -> UInt64 {
         guard let number = UInt64(digits: text) else {
             throw .invalidRequest(
                 field: field,
@@ -230,7 +230,7 @@ enum SequenceText {
 
 extension FixedWidthInteger {
     /// Reads digits only, without a sign.
-    init?(digits text: String) {
+    package init?(digits text: String) {
         guard text.utf8.first != UInt8(ascii: "+"), text.utf8.first != UInt8(ascii: "-") else {
             return nil
         }
@@ -240,7 +240,7 @@ extension FixedWidthInteger {
 
 extension HeaderFields {
     /// Whether `Accept` names `text/html`, as that of browsers does (RFC 9110 §12.5.1).
-    var acceptsHTML: Bool {
+    package var acceptsHTML: Bool {
         values(of: "Accept").contains { field in
             field.parts(separatedBy: ",").contains { range in
                 let parts = range.parts(separatedBy: ";").map { part in

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTP1
-import HTTPServer
+package import HTTP1
+package import HTTPServer
 
 /// Adds routes: functions that return a response, or throw a `Problem`.
 extension Router {
     /// Adds a route that responds at once, on the thread of its connection; it must not block.
-    mutating func on(
+    package mutating func on(
         _ method: HTTPMethod,
         _ pattern: String,
         for group: RouteGroup,
@@ -18,7 +18,7 @@ extension Router {
     }
 
     /// Adds a route that waits, in a task of its own.
-    mutating func on(
+    package mutating func on(
         _ method: HTTPMethod,
         _ pattern: String,
         for group: RouteGroup,
@@ -33,7 +33,7 @@ extension Router {
     }
 
     /// Adds a route whose request decides whether it waits, and for how long.
-    mutating func on(
+    package mutating func on(
         _ method: HTTPMethod,
         _ pattern: String,
         for group: RouteGroup,
@@ -47,43 +47,48 @@ extension Router {
 
 extension Reply {
     /// Runs a route and starts its work; a `Problem` that either throws becomes the response.
-    init(to responder: Responder, _ route: () throws(Problem) -> Handling) {
+    package init(to responder: Responder, _ route: () throws(Problem) -> Handling) {
         do { self = try route().start(for: responder) } catch { self = .now(error.response) }
     }
 }
 
 /// How long a request waits for its response, and what it gets after that.
-struct Deadline: Sendable {
-    let time: Duration
+package struct Deadline: Sendable {
+    package let time: Duration
     /// Whether the work is cancelled when the client leaves, or the time is over.
     let cancelsWork: Bool
     let response: @Sendable () -> Response
     /// What the request gets instead of `response` if the server stops before the time is over.
     private(set) var atStop: Problem?
 
-    init(_ time: Duration, cancelsWork: Bool = false, response: @escaping @Sendable () -> Response)
-    {
+    package init(
+        _ time: Duration,
+        cancelsWork: Bool = false,
+        response: @escaping @Sendable () -> Response
+    ) {
         self.time = time
         self.cancelsWork = cancelsWork
         self.response = response
     }
 
-    init(_ time: Duration, or problem: Problem, cancelsWork: Bool = false) {
+    package init(_ time: Duration, or problem: Problem, cancelsWork: Bool = false) {
         self.init(time, cancelsWork: cancelsWork) { problem.response }
     }
 
     /// How long the node's thread may take to answer.
-    static let nodeTimeout = Duration.seconds(2)
+    package static let nodeTimeout = Duration.seconds(2)
     /// How long the journal may take to answer.
     static let journalTimeout = Duration.seconds(5)
 
     /// For work that the node ends by itself after `timeout`.
-    static func node(after timeout: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+    package static func node(after timeout: Duration = .zero, cancelsWork: Bool = false) -> Deadline
+    {
         Deadline(timeout + nodeTimeout, or: .nodeUnresponsive, cancelsWork: cancelsWork)
     }
 
     /// For work that asks the journal for the last time after `wait`.
-    static func journal(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+    package static func journal(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline
+    {
         var deadline = Deadline(
             wait + journalTimeout,
             or: .journalUnresponsive,
@@ -103,7 +108,7 @@ struct Deadline: Sendable {
 }
 
 /// What a route does with a request that it has read.
-enum Handling: Sendable {
+package enum Handling: Sendable {
     case now(Response)
     /// Responds with the result of an async function.
     case task(Deadline, @Sendable () async throws(Problem) -> Response)

@@ -1,32 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTPServer
+package import HTTPServer
 import Synchronization
-import TLS
+package import TLS
 
 /// Leads the routes to the HTTP server, which starts after they are made.
-final class ServerReference: Sendable {
+package final class ServerReference: Sendable {
     private struct State: Sendable {
         weak var server: Server?
     }
 
     private let state = Mutex(State())
 
-    func set(_ server: Server) { state.withLock { $0.server = server } }
+    package init() {}
+
+    package func set(_ server: Server) { state.withLock { $0.server = server } }
 
     /// `nil` until the server has started.
-    var server: Server? { state.withLock { $0.server } }
+    package var server: Server? { state.withLock { $0.server } }
 
     /// Where the API listens; `nil` until the server has started.
-    var address: String? { server?.boundAddress }
+    package var address: String? { server?.boundAddress }
 
     /// See `Server.identity`.
-    var identity: ServerIdentity? { server?.identity }
+    package var identity: ServerIdentity? { server?.identity }
 
-    var speaksTLS: Bool { server?.speaksTLS ?? false }
+    package var speaksTLS: Bool { server?.speaksTLS ?? false }
 
     /// See `Server.measure`.
-    func measure(_ completion: @escaping @Sendable (ServerMeasurements) -> Void) {
+    package func measure(_ completion: @escaping @Sendable (ServerMeasurements) -> Void) {
         server?.measure(completion: completion)
     }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 package import DNS
+package import GatewayCluster
 import Memberlist
 package import Reactor
 import ServiceRouting
@@ -42,14 +43,16 @@ package final class DNSServer: Sendable {
         return DNSServer(try bound.get(), thread, responder)
     }
 
-    func serve(_ roster: Roster) { responder.serve(roster) }
+    package func serve(_ roster: Roster) { responder.serve(roster) }
 
-    func stop() { thread.post { $0.stop() } }
+    package func stop() { thread.post { $0.stop() } }
 
-    var readings: Readings { responder.readings }
+    package var readings: Readings { responder.readings }
 
     /// For a node without `--dns`.
-    static var noReadings: Readings { Readings(DNSResponder.metrics, of: DNSResponder.Counts()) }
+    package static var noReadings: Readings {
+        Readings(DNSResponder.metrics, of: DNSResponder.Counts())
+    }
 }
 
 /// Turns queries into responses by the latest roster, and counts them.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import GatewayAPI
 import HTTP1
 package import HTTPClient
-import Memberlist
+package import Memberlist
 import Messaging
 package import Reactor
 import Synchronization
@@ -50,7 +50,7 @@ package final class ProxyBackend: Sendable {
     private let authority: String
     let upstream: UpstreamClient?
 
-    let counts: ProxyCounts
+    package let counts: ProxyCounts
 
     /// Starts the thread that connects to the application, if there is one; `name` is this node's.
     package convenience init(_ settings: ProxySettings, of name: String) throws(Errno) {
@@ -84,12 +84,12 @@ package final class ProxyBackend: Sendable {
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
-    var responseTimeout: Duration { settings.timeout + .seconds(5) }
+    package var responseTimeout: Duration { settings.timeout + .seconds(5) }
 
     package func stop() { upstream?.stop() }
 
     /// Serves a call on the node's thread; returns the listener for the call's events.
-    func take(_ call: IncomingCall) -> CallListener {
+    package func take(_ call: IncomingCall) -> CallListener {
         let egress = ProxyEgress(call.handle, of: call.caller, at: self)
         egress.start(call.body, isLast: !call.isStreamed)
         return { egress.receive($0) }
@@ -174,7 +174,7 @@ package final class ProxyBackend: Sendable {
 }
 
 /// Counts the requests that were relayed to members, and to the application beside this node.
-final class ProxyCounts: Sendable {
+package final class ProxyCounts: Sendable {
     final class Number: Sendable {
         private let number = Atomic<UInt64>(0)
 
@@ -196,6 +196,8 @@ final class ProxyCounts: Sendable {
     let retries = Number()
     /// Requests that were not, because the budget was used up.
     let retriesDenied = Number()
+
+    package init() {}
 
     private static let metrics: [Metric<ProxyCounts>] = [
         .counter("proxy_requests", "Clients' requests to /proxy.") { $0.requests.value },
@@ -223,5 +225,5 @@ final class ProxyCounts: Sendable {
         },
     ]
 
-    var readings: Readings { Readings(Self.metrics, of: self) }
+    package var readings: Readings { Readings(Self.metrics, of: self) }
 }

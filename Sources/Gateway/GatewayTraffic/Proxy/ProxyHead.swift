@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import GatewayCluster
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
 import TextForms
 
 /// Rewrites the heads of relayed requests and responses.
-struct ProxyHead: Sendable {
+package struct ProxyHead: Sendable {
     /// Fields that the relayed request has from this node, or not at all.
     ///
     /// `Forwarded` names the host, and the relayed head has the expectation of its own.
@@ -20,7 +22,7 @@ struct ProxyHead: Sendable {
     private let token: String
     private let (viaHTTP10, viaHTTP11): (String, String)
 
-    init(name: String) {
+    package init(name: String) {
         token = ViaName.token(of: name)
         viaHTTP10 = "1.0 \(token)"
         viaHTTP11 = "1.1 \(token)"

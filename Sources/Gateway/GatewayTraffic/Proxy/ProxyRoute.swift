@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayCluster
+package import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
 import Messaging
 import ServiceRouting
@@ -12,9 +14,9 @@ import TextForms
 ///
 /// `/services/{name}/proxy/{path}` and a host like `api.localhost` do the same with a healthy
 /// instance of a service.
-struct ProxyRoute: Sendable {
+package struct ProxyRoute: Sendable {
     /// Which requests of a server are relayed.
-    enum Scope: Equatable, Sendable {
+    package enum Scope: Equatable, Sendable {
         case all
         /// Those for this host.
         case host(String)
@@ -35,8 +37,28 @@ struct ProxyRoute: Sendable {
     let upgrades: UpgradeLimit
     let traffic: ServiceTraffic
 
+    package init(
+        scope: Scope,
+        access: NodeAccess,
+        heads: ProxyHead,
+        takesTokens: @escaping @Sendable () -> Bool,
+        timeout: Duration,
+        counts: ProxyCounts,
+        upgrades: UpgradeLimit,
+        traffic: ServiceTraffic
+    ) {
+        self.scope = scope
+        self.access = access
+        self.heads = heads
+        self.takesTokens = takesTokens
+        self.timeout = timeout
+        self.counts = counts
+        self.upgrades = upgrades
+        self.traffic = traffic
+    }
+
     /// `hosts` says which hosts name services.
-    func add(to router: inout Router, hosts: AccessControl) {
+    package func add(to router: inout Router, hosts: AccessControl) {
         for pattern in ["/proxy/{member}", "/proxy/{member}/{path...}"] {
             router.onStreamed(pattern, for: .send, handler(toMember))
         }
@@ -230,11 +252,13 @@ enum ForwardLimit: Equatable {
 /// Limits the connections that have gone over to another protocol, for each member.
 ///
 /// They may stay open for hours, and each takes one of the bodies that a lane carries at once.
-final class UpgradeLimit: Sendable {
+package final class UpgradeLimit: Sendable {
     /// Upgraded connections to one member; those of both directions leave room for other bodies.
     static let connections = 200
 
     private let counts = Mutex<[String: Int]>([:])
+
+    package init() {}
 
     /// Returns the place of one more connection, which is free when the place is released; `nil` if
     /// all are taken.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayCluster
+import GatewayRequests
 import HTTP1
 import Memberlist
 import Messaging

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+package import GatewayRequests
 import HTTP1
-import Logging
-import Memberlist
+package import Logging
+package import Memberlist
 import Messaging
 import Reactor
 import ServiceRouting
@@ -12,9 +14,9 @@ import Synchronization
 /// The services of this node: keeps their checks running, and announces their states.
 ///
 /// Only the settings add a service. So no request and no tag makes the node connect to an address.
-final class LocalServices: Sendable {
+package final class LocalServices: Sendable {
     /// How long `tellMembers()` waits for the gossip.
-    static let announceTimeout: Duration = .seconds(1)
+    package static let announceTimeout: Duration = .seconds(1)
 
     private struct State: Sendable {
         var settings: ServiceSettings = ServiceSettings()
@@ -29,7 +31,7 @@ final class LocalServices: Sendable {
     private let proxy: ProxyBackend?
     private let logger: Logger
 
-    init(editor: MetadataEditor, proxy: ProxyBackend?, logger: Logger) {
+    package init(editor: MetadataEditor, proxy: ProxyBackend?, logger: Logger) {
         (self.editor, self.proxy, self.logger) = (editor, proxy, logger)
     }
 
@@ -44,7 +46,7 @@ final class LocalServices: Sendable {
     /// Replaces the services; those that have not changed keep their state and their connections.
     ///
     /// Open requests to a service that is removed go on until they end.
-    func adopt(_ settings: ServiceSettings) throws(Problem) {
+    package func adopt(_ settings: ServiceSettings) throws(Problem) {
         try state.withLock { state throws(Problem) in
             guard
                 settings.definitions != state.settings.definitions
@@ -104,7 +106,7 @@ final class LocalServices: Sendable {
     }
 
     /// Takes all instances out before the node leaves, and waits until the members have heard it.
-    func drainAll() async {
+    package func drainAll() async {
         let services = state.withLock { $0.services }
         guard !services.isEmpty else { return }
         for service in services { service.setDraining(true) }
@@ -117,14 +119,14 @@ final class LocalServices: Sendable {
     }
 
     /// Ends the checks and the connections.
-    func stop() {
+    package func stop() {
         let former = state.withLock { exchange(&$0, with: State()) }
         for check in former.checks { check.cancel() }
         for service in former.services { service.proxy.stop() }
     }
 
     /// Serves the method `pingd.service` on the node's thread (docs/lane-protocol.md §8).
-    func take(_ call: IncomingCall) -> CallListener {
+    package func take(_ call: IncomingCall) -> CallListener {
         guard let (name, frames) = ServiceCall.parts(of: call.body), let service = self[name],
             service.definition.speaksHTTP
         else { return refuse(call, "It no longer has the service; try again.") }

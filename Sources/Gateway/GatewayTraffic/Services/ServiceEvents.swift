@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import Memberlist
+import GatewayCluster
+package import GatewayMessages
+package import Memberlist
 import Messaging
 import Reactor
 import ServiceRouting
 import Synchronization
 
 /// Makes an event `service-update` of each change of an instance.
-final class ServiceEvents: Sendable {
+package final class ServiceEvents: Sendable {
     /// The health of an instance that its member no longer announces.
     private static let removed: String = "removed"
 
@@ -16,10 +18,10 @@ final class ServiceEvents: Sendable {
     /// The instances of the members that are alive or suspect, as they were last reported.
     private let known = Mutex<[String: [ServiceInstance]]>([:])
 
-    init(feed: Feed) { self.feed = feed }
+    package init(feed: Feed) { self.feed = feed }
 
     /// Compares a member's services with those before the change.
-    func hear(_ event: MemberEvent) {
+    package func hear(_ event: MemberEvent) {
         if case .conflict = event { return }
         let member = event.member
         let instances = member.serviceOffers.map { ServiceInstance(member: member, offer: $0) }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+package import GatewayCluster
+import GatewayRequests
 import Memberlist
 import Reactor
 import ServiceRouting
@@ -10,7 +12,7 @@ import Synchronization
 ///
 /// Gossip probes one member in each interval, so it may need many seconds to miss a member that
 /// hangs. Therefore a member at which a request waits is pinged over its lane.
-final class ServiceTraffic: Sendable {
+package final class ServiceTraffic: Sendable {
     /// How long a request waits before its member is pinged, and the time between two pings.
     private static let watchInterval: Duration = .milliseconds(500)
     /// How long the member may take to answer.
@@ -46,7 +48,7 @@ final class ServiceTraffic: Sendable {
     private let state = Mutex(State())
     private let alarm = Alarm()
 
-    init(access: NodeAccess, counts: ProxyCounts) {
+    package init(access: NodeAccess, counts: ProxyCounts) {
         self.access = access
         self.counts = counts
     }

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
 import HTTP1
-import HTTPServer
+package import HTTPServer
 import Memberlist
 import ServiceRouting
 
 /// `GET /services` and `GET /services/{name}`: the instances as this node sees them.
-struct ServicesRoute: Sendable {
+package struct ServicesRoute: Sendable {
     let roster: Roster
 
-    func add(to router: inout Router) {
+    package init(roster: Roster) { self.roster = roster }
+
+    package func add(to router: inout Router) {
         router.on(.get, "/services", for: .read, respond: list)
         router.on(.get, "/services/{name}", for: .read, respond: single)
     }
@@ -31,14 +35,19 @@ struct ServicesRoute: Sendable {
 /// `POST /services/{name}/drain` and `/resume`: takes this node's instance out, and puts it back.
 ///
 /// Both respond when the next step of a rolling restart can follow.
-struct DrainRoute: Sendable {
+package struct DrainRoute: Sendable {
     /// The time between two looks at the instance.
     private static let pause: Duration = .milliseconds(10)
 
     let roster: Roster
     let services: LocalServices
 
-    func add(to router: inout Router) {
+    package init(roster: Roster, services: LocalServices) {
+        self.roster = roster
+        self.services = services
+    }
+
+    package func add(to router: inout Router) {
         router.on(.post, "/services/{name}/drain", for: .operate, handle: drain)
         router.on(.post, "/services/{name}/resume", for: .operate, handle: resume)
     }

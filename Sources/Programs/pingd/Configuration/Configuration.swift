@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Gateway
 import GatewayAPI
+import GatewayCluster
+import GatewayMessages
+import GatewayRequests
+import GatewayTraffic
 import Journal
 import Logging
 import Memberlist

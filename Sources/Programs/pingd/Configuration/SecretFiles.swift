@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Gateway
 import GatewayAPI
+import GatewayRequests
 import Glibc
 import JSONText
 import Terminal

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Gateway
+import GatewayRequests
+import GatewayTraffic
 import HTTPClient
 import Memberlist
 import ServiceRouting

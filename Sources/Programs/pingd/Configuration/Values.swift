@@ -2,7 +2,8 @@
 
 import CLinux
 import FoundationEssentials
-import Gateway
+import GatewayCluster
+import GatewayRequests
 import Glibc
 import JSONText
 import Terminal

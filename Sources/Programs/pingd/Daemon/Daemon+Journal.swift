@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Gateway
+import GatewayCluster
+import GatewayMessages
+import GatewayRequests
 import Journal
 import Logging
 import Reactor

@@ -2,6 +2,9 @@
 
 import Dispatch
 import Gateway
+import GatewayCluster
+import GatewayRequests
+import GatewayTraffic
 import Logging
 import Memberlist
 

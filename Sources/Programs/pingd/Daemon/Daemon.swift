@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Gateway
+import GatewayTraffic
 import Glibc
 import Journal
 import Logging

@@ -2,7 +2,7 @@
 
 import DNS
 import Determinism
-import Gateway
+import GatewayTraffic
 import Reactor
 
 /// Looks for members of a cluster on the local network, and lets this node be found, on a thread of

@@ -6,7 +6,8 @@ import LinkDiagnosis
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayHealth
 @testable import Memberlist
 
 @Suite(.scoped) struct ClusterViewTests {

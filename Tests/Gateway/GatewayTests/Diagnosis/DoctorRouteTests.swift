@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayHealth
 @testable import Memberlist
 
 /// `GET /status` and `GET /doctor` of real nodes, and of nodes beside members that misbehave.

@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayHealth
 
 /// Whoever gets a finding reads on a page what it means.
 @Suite(.scoped) struct FindingPageTests {

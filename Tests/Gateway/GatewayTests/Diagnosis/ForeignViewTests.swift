@@ -10,6 +10,8 @@ import Testing
 import Wire
 
 @testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayHealth
 @testable import Memberlist
 
 /// What the doctor makes of the table of a member that is not pingd.

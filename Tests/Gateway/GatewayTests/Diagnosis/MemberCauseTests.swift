@@ -6,7 +6,7 @@ import Memberlist
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
 
 /// From what a healthy node observes to the cause.
 @Suite(.scoped) struct MemberCauseTests {

@@ -6,7 +6,7 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayHealth
 @testable import Journal
 @testable import Memberlist
 

@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayHealth
 @testable import Memberlist
 
 /// `GET /status` of a node with these members and observations.

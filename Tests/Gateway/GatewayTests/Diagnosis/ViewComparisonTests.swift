@@ -6,7 +6,8 @@ import Memberlist
 import TestSupport
 import Testing
 
-@testable import Gateway
+@testable import GatewayCluster
+@testable import GatewayHealth
 
 /// What the views of several members say together, beside the faults of links.
 @Suite(.scoped) struct ViewComparisonTests {
