@@ -125,7 +125,8 @@ package struct LinkRecord: Equatable, Sendable {
         isBrief: Bool,
         at now: Instant
     ) {
-        if !isBrief { tcp.add(at: now, lastAnswer: lastAnswer) }
+        // While pings fail too, an earlier answer does not show that only TCP is blocked.
+        if !isBrief { tcp.add(at: now, lastAnswer: unansweredRun == 0 ? lastAnswer : nil) }
         if let result { lastFailure = ConnectionFailure(result: result, at: now) }
     }
 

@@ -6,6 +6,7 @@ import Memberlist
 import PrometheusText
 import ServiceRouting
 
+/// The findings and metrics of services.
 extension Service {
     /// What is wrong with the service; `nil` if nothing is.
     ///

@@ -56,7 +56,12 @@ package struct CallRoute: Sendable {
         }
         return .task(.node(after: timeout, cancelsWork: true)) {
             [fields] () async throws(Problem) in
-            var response: Response = Response(fields: fields, body: try await reply(to: order))
+            var response: Response
+            do throws(Problem) {
+                response = Response(fields: fields, body: try await reply(to: order))
+            } catch {
+                response = error.response
+            }
             response.fields.nameDetour(through: access.node.routes.relay(to: member))
             return response
         }

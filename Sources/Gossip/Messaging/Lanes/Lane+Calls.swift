@@ -144,7 +144,9 @@ extension Lane {
         // Credit cannot be taken back, so half of what is left stays for other bodies.
         let extra: Int = max(0, min(wanted - first, (borrowLimit - borrowedBytes) / 2))
         let granted: UInt64 = state.receiving.consumed + UInt64(first + extra)
-        if granted >= state.receiving.granted + UInt64(first / 2) {
+        // On a long link, credit that waits for its step is missing from the window.
+        let step: Int = wanted > 0 ? first / 4 : first / 2
+        if granted >= state.receiving.granted + UInt64(step) {
             state.receiving.granted = granted
             scheduleCredit(for: call, &state)
         }

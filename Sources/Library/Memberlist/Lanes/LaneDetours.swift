@@ -91,9 +91,8 @@ final class LaneDetours {
 
     // MARK: Reports
 
-    /// Publishes and logs a lane's new route.
-    func routeChanged(of peer: PeerLane, to route: LaneRoute?) {
-        node.published.routes.set(route, for: peer.name.text)
+    /// Logs that a lane has opened on another route than before, or has found no route.
+    func log(_ route: LaneRoute?, of peer: PeerLane) {
         let member: Logger.MetadataValue = "\(peer.name)"
         switch route {
         case .detour(let relay):
@@ -101,10 +100,8 @@ final class LaneDetours {
                 "lane takes a detour",
                 metadata: ["to": member, "through": "\(relay)"]
             )
-        case .unreachable: node.logger.debug("lane finds no route", metadata: ["to": member])
-        case nil where peer.route != .unreachable && peer.lane.current != nil && !peer.isDropped:
-            node.logger.info("lane is direct again", metadata: ["to": member])
-        case nil: break
+        case .unreachable: node.logger.info("lane finds no route", metadata: ["to": member])
+        case nil: node.logger.info("lane is direct again", metadata: ["to": member])
         }
     }
 }

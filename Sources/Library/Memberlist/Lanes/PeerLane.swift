@@ -47,6 +47,7 @@ final class PeerLane: DeadlineHandler {
     private(set) var waitingSince: Instant?
     /// The published route; `nil` if the lane is direct, or has not needed a connection.
     private(set) var route: LaneRoute?
+    private var loggedRoute: LaneRoute?
     /// Bytes of complete bodies that wait for their readers; the lane counts them no more.
     var bufferedBytes: Int = 0 { didSet { updateLoan() } }
     /// Bytes that this peer has of the node's `BodyBudget`.
@@ -123,14 +124,19 @@ final class PeerLane: DeadlineHandler {
         if isBlank { pool.drop(self) } else { arm(at: now) }
     }
 
-    /// Publishes the lane's route if it has changed.
+    /// Publishes and logs the lane's route if it has changed.
     func reportRoute() {
         var present: LaneRoute? = lane.relay.map { .detour($0.text) }
         if lane.dialer.unreachableSince != nil { present = .unreachable }
         if isDropped { present = nil }
-        guard present != route else { return }
-        pool.detours.routeChanged(of: self, to: present)
+        if present != route { pool.node.published.routes.set(present, for: name.text) }
         route = present
+        // Between two connections, the next route is not known yet.
+        guard present != loggedRoute, present != nil || lane.current != nil, !isDropped else {
+            return
+        }
+        pool.detours.log(present, of: self)
+        loggedRoute = present
     }
 
     /// Tells the budget what the lane has borrowed, and the lane what it may borrow.
