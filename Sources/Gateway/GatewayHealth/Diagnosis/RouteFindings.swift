@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import GatewayCluster
+import LinkDiagnosis
 import Memberlist
 
 /// Reports the living members that this node's lanes do not reach directly.
@@ -10,6 +11,17 @@ import Memberlist
 extension SelfExamination.Result {
     /// Detours that a finding lists as its evidence.
     private static let shownDetours: Int = 8
+
+    /// Whether a lane's route shows that a finding about a living member blames the wrong thing.
+    ///
+    /// Messages without a route do not wait for a disk, and a machine behind a detour is not off.
+    func isRefuted(_ finding: FindingBody) -> Bool {
+        guard let name = finding.member, finding.members == nil, let route = routes[name],
+            roster.member(named: name)?.state == .alive
+        else { return false }
+        let causes: [MemberCause] = [.lossy, route == .unreachable ? .stuck : .unreachable]
+        return causes.contains { $0.rawValue == finding.code }
+    }
 
     /// Returns the findings about routes; `links` are those that may already name the cause.
     func routeFindings(beside links: [FindingBody]) -> [FindingBody] {
@@ -53,7 +65,9 @@ extension SelfExamination.Result {
             .warning,
             of: report.name,
             "\(report.name) cannot connect to \(names.inWords), so messages and calls wait.",
-            advice: "Check that TCP gets through to the gossip port, in both directions."
+            advice: "Check that TCP gets through to the gossip port, in both directions. A "
+                + "detour needs a third member that reaches both, and with --detours auto, a "
+                + "direct lane since both have started."
         )
     }
 }

@@ -35,7 +35,7 @@ extension StatusBody {
     /// Sums up what a node has found, with the most severe findings first.
     init(_ found: SelfExamination.Result, version: String, at now: Int64) {
         let report = found.report
-        let links: [FindingBody] = found.members
+        let links: [FindingBody] = found.members.filter { !found.isRefuted($0) }
         let findings = (links + found.routeFindings(beside: links) + found.services + found.own)
             .withoutEffects.bySeverity
         self.init(
