@@ -124,7 +124,16 @@ final class BrowserPage {
 
     /// Does something that has no value.
     func run(_ statements: String) throws {
-        _ = try value("(() => { \(statements); return true; })()", as: Bool.self)
+        _ = try holds("(() => { \(statements); return true; })()")
+    }
+
+    /// False if a navigation cuts the evaluation off, as it can during a reload.
+    private func holds(_ expression: String) throws -> Bool {
+        do {
+            return try value("Boolean(\(expression))")
+        } catch let error where "\(error)".contains("Inspected target navigated") {
+            return false
+        }
     }
 
     /// Waits until an expression of JavaScript is true.
@@ -134,7 +143,7 @@ final class BrowserPage {
         until expression: String
     ) throws {
         try eventually("the page to show \(what)", within: limit) {
-            try value("Boolean(\(expression))", as: Bool.self)
+            try holds(expression)
         }
     }
 
