@@ -39,7 +39,9 @@ extension RealPrograms {
         private static let cases: [Case] = {
             typealias Bytes = LaneBytes
             let piece = [UInt8](repeating: 0, count: 65_536)
-            let many = (1...4_097).flatMap { Bytes.frame(0x10, $0) }
+            let many = (0..<9).map { record in
+                (1...3_641).flatMap { Bytes.frame(0x11, record * 3_641 + $0) }
+            }
             let calls = (1...1_025).flatMap { Bytes.frame(0x12, $0, Bytes.call($0)) }
             let bodies = (1...513).flatMap { Bytes.frame(0x12, $0, Bytes.call($0, flags: 1)) }
             return [
@@ -85,7 +87,7 @@ extension RealPrograms {
                         Bytes.frame(0x14, 2, Bytes.number(1) + [0]),
                     ]
                 ),
-                ("window-exceeded", [many]),
+                ("window-exceeded", many),
                 ("message-too-large", (1...17).map { Bytes.frame(0x11, $0, piece) }),
                 ("too-many-calls", [calls]),
                 ("too-many-bodies", [bodies]),
