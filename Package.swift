@@ -80,7 +80,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "Inspection",
             dependencies: [
                 "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-                "TextForms", "MemberAddresses",
+                "TextForms", "MemberAddresses", "Findings",
             ]
         ),
     ],
@@ -100,6 +100,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
     ],
     "Gateway": [
         module("GatewayAPI", "JSONText", "TextForms"),
+        module("Findings", "GatewayAPI", "TextForms"),
         module("DNS", "TextForms"),
         module("ServiceRouting", "Determinism", "TextForms"),
         module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
@@ -117,7 +118,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayRequests", "BoundedCollections", "Determinism", "GatewayAPI", "HTTP1",
                 "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist", "Messaging",
                 "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms", "Wire", deque,
-                logging,
+                "Findings", logging,
             ]
         ),
         .target(
@@ -142,7 +143,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "Determinism",
                 "GatewayAPI", "HTTP1", "HTTPServer", "Inspection", "JSONText", "Journal",
                 "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor", "ServiceRouting", "TLS",
-                "TextForms", "Wire", "WireSecurity", deque, logging,
+                "TextForms", "Wire", "WireSecurity", deque, "Findings", logging,
             ]
         ),
         .target(
@@ -217,6 +218,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
     ],
     "Gateway": [
         program("journal-writer", "Journal", "Reactor", "Determinism", in: "JournalWriter"),
+        tests("Findings", "Findings", "LinkDiagnosis"),
         tests("DNS", "DNS"),
         tests("ServiceRouting", "ServiceRouting"),
         tests("Journal", "Journal", "journal-writer"),

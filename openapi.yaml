@@ -472,9 +472,19 @@ paths:
                 - member-dead
                 - member-leave
                 - name-conflict
+                - finding-begin
+                - finding-end
           style: form
           explode: false
           example: [member-dead, member-leave]
+        - name: findings
+          in: query
+          description: >-
+            Also lists when errors and warnings of `GET /status` began and ended, as `finding-begin`
+            and `finding-end` with the code in `cause`. Otherwise these are listed only if `types`
+            names them. A finding that is not about one member has this node's name as `member`.
+            `address` is empty if the list of members lacks that name.
+          schema: { type: boolean }
         - name: after
           in: query
           description: Only entries with a higher number.
@@ -4168,6 +4178,8 @@ components:
             - member-dead
             - member-leave
             - name-conflict
+            - finding-begin
+            - finding-end
         member: { type: string, description: The member's name. }
         address: { type: string, description: 'Its gossip address, `ip:port`.' }
         incarnation: { type: integer, format: int64, minimum: 0, maximum: 4294967295 }
@@ -4188,7 +4200,7 @@ components:
           type: string
           description: >-
             `ping`, `indirect-ping`, `tcp-ping`, `packets`, `accusation`, `timeout`, `declaration`,
-            `refutation`, `claim`, `vote` or `own-state`; others may follow.
+            `refutation`, `claim`, `vote`, `own-state` or `finding`; others may follow.
         by: { type: string, description: The member that pinged or accused; otherwise this node. }
         result:
           type: string

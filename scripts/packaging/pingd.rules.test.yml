@@ -164,6 +164,17 @@ tests:
           - { labels: '{alertname="PingdObservedTrouble",instance="a"}', value: 1 }
           - { labels: '{alertname="PingdNotReady",instance="b"}', value: 1 }
 
+  - name: an observer alerts when something stays unchecked
+    interval: 1m
+    input_series:
+      - { series: 'pingd_observer_unchecked{job="pingd",instance="a"}', values: '1x40' }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="PingdObservedUnknown"}', value: 1 }
+
   - name: a service is down without a healthy instance, unless all its members have left
     interval: 1m
     input_series:

@@ -110,6 +110,14 @@ groups:
           summary: Something is wrong in the cluster that {{ $labels.instance }} observes
           description: pingctl doctor on that machine says what it is, and what to do.
 
+      - alert: PingdObservedUnknown
+        expr: pingd_observer_unchecked > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot check all of the cluster that it observes"
+          description: pingctl status on that machine says what is not known, and why.
+
       # Failure detection
 
       - alert: PingdUnhealthy

@@ -22,7 +22,7 @@ import TLS
 package final class GatewayCore: ObserverDelegate {
     let settings: GatewaySettings
     let logger: Logger
-    let roster: Roster
+    package let roster: Roster
     let admission: AccessControl
     /// `nil` if the source is no node.
     let node: NodeFeatures?

@@ -147,6 +147,9 @@ package struct DoctorRun: Sendable {
             }
         }
         let (tried, testers) = (Set(states.keys.map(\.to)), Set(trials.keys.map(\.from)))
+        let heard: Set<String> = Set(
+            states.filter { $0.value.cause != .unreachable }.keys.map(\.to)
+        )
         var longTerm: [Link: LinkState] = [:]
         for (link, complaint) in complaints where counts(link) {
             guard let cause = complaint.cause else { continue }
@@ -155,7 +158,9 @@ package struct DoctorRun: Sendable {
             } else if states[link] == nil {
                 // A trial by another member is newer, unless this member cannot try by itself.
                 let isOwnWord = !cause.isHearsay && !testers.contains(link.from)
-                if isOwnWord || !tried.contains(link.to) { states[link] = complaint }
+                // Trials that met only silence do not refute the packets that this member got.
+                let knowsMore: Bool = cause.isMismatch && !heard.contains(link.to)
+                if isOwnWord || knowsMore || !tried.contains(link.to) { states[link] = complaint }
             }
         }
         let reached = Set(trials.keys.flatMap { [$0.from, $0.to] })

@@ -272,9 +272,9 @@ package struct Explanation: Sendable {
         let most = MemberCause.allCases.max { a, b in
             votes.count { $0 == a } < votes.count { $0 == b }
         }
-        // Only the members that a one-way member sends to can tell it from a silent one.
-        let isHeard = votes.contains(.oneWay) && most?.family == .unreachable
-        return isHeard ? .oneWay : most ?? .unexplained
+        // Only the members that get its packets can tell a running member from a silent one.
+        let heard: MemberCause? = [.wrongAddress, .oneWay].first(where: votes.contains)
+        return (most?.family == .unreachable ? heard : nil) ?? most ?? .unexplained
     }
 }
 

@@ -6,6 +6,7 @@ import Journal
 import Logging
 import MemberAddresses
 import Reactor
+import ServiceRouting
 import TestNodes
 import TestSupport
 import Testing
@@ -109,6 +110,68 @@ import Wire
         #expect(try watcher.status().findings.map(\.member) == ["second"])
         #expect(try watcher.served.ask("POST /members/second/forget", body: []).status == 200)
         #expect(try watcher.status().ok)
+
+        for _ in 0..<2 { try await watcher.look() }
+        func types(_ query: String) throws -> [String] {
+            try watcher.served.ask("GET /history?member=second" + query).decoded(HistoryBody.self)
+                .entries.map(\.type)
+        }
+        #expect(try types("") == ["member-join", "member-dead"])
+        #expect(try types("&findings=true") == types("") + ["finding-begin", "finding-end"])
+        #expect(try types("&types=finding-end") == ["finding-end"])
+        #expect(try watcher.served.ask("GET /history?findings=1").status == 400)
+    }
+
+    @Test func `a service that is down is a finding, and an alert can fire on it`() async throws {
+        let name = try #require(ServiceName("api"))
+        let offer = ServiceOffer(
+            name,
+            scheme: .http,
+            endpoint: nil,
+            state: .failing(.refused),
+            sinceUnixSeconds: 1
+        )
+        let tag = try #require(ServiceTag.value(of: [offer]))
+        let node = try await Node.forTest("only") {
+            $0.metadata = Array(#"{"\#(ServiceTag.name)":"\#(tag)"}"#.utf8)
+        }
+        let watcher = try Watcher(node.boundAddress)
+        try await watcher.look()
+        #expect(try watcher.status().findings.map(\.code) == ["service-down"])
+        let page = try watcher.served.metrics()
+        #expect(page.value("pingd_observer_findings") == 1)
+        #expect(page.value("pingd_observer_unchecked") == 0)
+    }
+
+    @Test func `a member that draws its name is replaced by its successor, and by no other`() {
+        func member(_ name: String, _ address: String, since: Int64 = 1_000_000) -> Member {
+            Member(
+                name: name,
+                address: address,
+                state: .alive,
+                incarnation: 1,
+                metadata: [],
+                protocolVersions: .protocol(.none),
+                delegateVersions: .delegate(.none),
+                sinceUnixMilliseconds: since
+            )
+        }
+        func replaces(_ old: String, _ new: Member, _ program: GossipProgram = .dskit) -> Bool {
+            let dead = member(old, "10.0.0.1:1").dead(since: 1_000_000)
+            return Successors(program: program).replaced(among: [dead, new]) == [old]
+        }
+        let (old, new) = ("loki-0-0a1b2c3d", "loki-0-ffffffff")
+        #expect(replaces(old, member(new, "10.0.0.1:1")))
+        #expect(replaces(old, member(new, "10.0.0.2:1")))
+        #expect(!replaces(old, member(new, "10.0.0.1:2")))
+        #expect(!replaces(old, member(new, "10.0.0.2:1", since: 0)))
+        #expect(!replaces(old, member(new, "10.0.0.1:1"), .serf))
+        #expect(!replaces("loki-0", member("loki-1", "10.0.0.1:1")))
+        let (first, second) = (
+            String(repeating: "0A", count: 13), String(repeating: "0B", count: 13)
+        )
+        #expect(replaces(first, member(second, "10.0.0.1:1"), .alertmanager))
+        #expect(!replaces(first, member(second, "10.0.0.2:1"), .alertmanager))
     }
 
     @Test func `a restart repeats no member's end`() async throws {

@@ -64,10 +64,26 @@ enum Answer {
 
     /// A ring in one literal of snappy.
     static func ring(_ instances: [UInt8]...) -> [UInt8] {
-        let ring = Array(instances.joined())
+        pair("ring", codec: "ringDesc", literal(Array(instances.joined())))
+    }
+
+    /// A partition ring with the state of each partition, and the partition of each owner.
+    static func partitions(_ states: [Int64: Int64], owners: [String: Int64]) -> [UInt8] {
+        var ring: [UInt8] = []
+        for (id, state) in states {
+            let value = Proto.field(2, number: state) + Proto.field(3, number: now + state)
+            ring += Proto.field(1, Proto.field(1, number: id) + Proto.field(2, value))
+        }
+        for (owner, id) in owners {
+            let value = Proto.field(1, number: id) + Proto.field(2, number: 1)
+            ring += Proto.field(2, Proto.field(1, owner) + Proto.field(2, value))
+        }
+        return pair("parts", codec: "partitionRingDesc", literal(ring))
+    }
+
+    private static func literal(_ ring: [UInt8]) -> [UInt8] {
         let length = withUnsafeBytes(of: UInt32(ring.count - 1).littleEndian) { Array($0) }
-        let block = Proto.varint(UInt64(ring.count)) + [63 << 2] + length + ring
-        return pair("ring", codec: "ringDesc", block)
+        return Proto.varint(UInt64(ring.count)) + [63 << 2] + length + ring
     }
 
     /// The instance `iN` at `10.0.0.N`.
@@ -75,11 +91,12 @@ enum Answer {
         _ host: UInt32,
         age: Int64 = 1,
         state: Int64 = 0,
-        tokens: [UInt64] = [7]
+        tokens: [UInt64] = [7],
+        more: [UInt8] = []
     ) -> [UInt8] {
         var instance = Proto.field(1, "10.0.0.\(host):9095") + Proto.field(2, number: now - age)
         instance += Proto.field(3, number: state) + Proto.field(6, tokens.flatMap(Proto.varint))
-        return Proto.field(1, Proto.field(1, "i\(host)") + Proto.field(2, instance))
+        return Proto.field(1, Proto.field(1, "i\(host)") + Proto.field(2, instance + more))
     }
 
     /// Alertmanager's state.

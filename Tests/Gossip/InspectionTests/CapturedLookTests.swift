@@ -4,13 +4,14 @@ import CapturedVectors
 import Foundation
 import GatewayAPI
 import Glibc
-import Inspection
 import Reactor
 import TLS
 import TestSupport
 import Testing
 import Wire
 import WireSecurity
+
+@testable import Inspection
 
 /// What real programs have answered, served over sockets.
 @Suite(.scoped) struct CapturedLookTests {
@@ -133,6 +134,15 @@ import WireSecurity
         #expect(parts.last?.counts == ["partitions": 1, "active": 1, "owners": 1])
         let zoned = try await Case.named("snappy", in: "dskit-snappy").view(.dskit)
         #expect(zoned.members.first?.tags == ["role": "bridge", "zone": "zone-a"])
+    }
+
+    @Test func `a captured owner is tied to its partition`() async throws {
+        let view = try await Case.named("partition ring", in: "dskit").view(.dskit)
+        let entries = view.state.partitions
+        #expect(
+            entries.map(\.isPartition) == [true, false] && Set(entries.map(\.partition)).count == 1
+        )
+        #expect(entries.allSatisfy { $0.isActive && abs($0.changed - 1_798_260_613) < 86_400 })
     }
 
     @Test func `a crashed instance in a ring is named`() async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import Foundation
 import GatewayAPI
 import Reactor
@@ -183,6 +184,91 @@ import Wire
         #expect(looks.report.verdict == .well)
     }
 
+    /// Looks twice at three members of dskit that agree.
+    private func agreed(_ state: [UInt8], then later: [UInt8]? = nil) throws -> Looks {
+        var looks = Looks(.dskit)
+        try looks.look(1, 2, 3, table: all, state: state)
+        looks.nextRound()
+        try looks.look(1, 2, 3, table: all, state: later ?? state)
+        return looks
+    }
+
+    @Test func `an instance without a member is foreign only if it is shown to run`() throws {
+        func codes(ages first: Int64, _ second: Int64) throws -> [String] {
+            let ring = { Answer.ring(Answer.instance(1), Answer.instance(9, age: $0)) }
+            return try agreed(ring(first), then: ring(second)).report.findings.map(\.code)
+        }
+        #expect(try codes(ages: 45, 45) == ["instance-without-member"])
+        #expect(try codes(ages: 45, 40) == ["foreign-instances"])
+        #expect(try codes(ages: 5, 5) == ["foreign-instances"])
+        #expect(try codes(ages: 90, 90) == ["instance-lost"])
+    }
+
+    @Test func `instances that are not active are an error unless most take writes`() throws {
+        func found(_ second: Int64, _ third: Int64) throws -> [String] {
+            let ring = Answer.ring(
+                Answer.instance(1),
+                Answer.instance(2, state: second),
+                Answer.instance(3, state: third)
+            )
+            return try agreed(ring).report.findings.map { "\($0.severity) \($0.code)" }
+        }
+        #expect(try found(0, 3) == ["warning instances-not-active"])
+        #expect(try found(1, 3) == ["error instances-not-active"])
+        #expect(try found(4, 5) == [])
+    }
+
+    @Test func `an active partition needs a healthy owner`() throws {
+        func report(_ states: [Int64: Int64], _ owners: [String: Int64]) throws -> SurveyReport {
+            let ring = Answer.ring(Answer.instance(1), Answer.instance(2))
+            return try agreed(ring + Answer.partitions(states, owners: owners)).report
+        }
+        #expect(try report([0: 2, 1: 2, 2: 3], ["i1": 0, "i2/1": 1, "i9": 1]).verdict == .well)
+        let unowned = try report([0: 2, 1: 2], ["i1": 0, "i9": 1]).findings
+        #expect(unowned.map(\.evidence) == [["Partition 1 belongs to i9."]])
+        #expect(try report([0: 1], ["i1": 0]).findings.map(\.code) == ["partitions-unavailable"])
+        #expect(try report([0: 2], ["elsewhere": 0]).verdict == .unknown)
+    }
+
+    @Test func `partitions differ by their state, not by a deletion that some have dropped`() throws
+    {
+        func state(_ states: [Int64: Int64]) -> [UInt8] {
+            Answer.ring(Answer.instance(1)) + Answer.partitions(states, owners: ["i1": 0])
+        }
+        var looks = Looks(.dskit)
+        try looks.twice {
+            try $0.look(1, table: all, state: state([0: 2, 1: 3, 2: 4]))
+            try $0.look(2, table: all, state: state([0: 2, 1: 3]))
+            try $0.look(3, table: all, state: state([0: 2, 1: 2]))
+        }
+        #expect(
+            looks.found == [
+                "rings-differ: The partition rings of m3 differ from those of m1 and m2."
+            ]
+        )
+    }
+
+    @Test func `an instance with the port 0 belongs to the member at its address`() throws {
+        let second = Answer.instance(2, more: Proto.field(1, "10.0.0.2:0"))
+        #expect(try agreed(Answer.ring(Answer.instance(1), second)).report.verdict == .well)
+    }
+
+    @Test func `a read-only instance is marked, and is not a finding`() throws {
+        let marked = Answer.instance(2, more: Proto.field(11, number: 1))
+        let looks = try agreed(
+            Answer.ring(Answer.instance(1), marked, Answer.instance(3, state: 5))
+        )
+        #expect(looks.survey.instances.map(\.instance.isReadOnly) == [false, true, true])
+        #expect(looks.report.verdict == .well)
+    }
+
+    @Test func `a join name of dskit is accepted, or refused with its prefix as the reason`() {
+        let given = GivenAddress("dns+gossip.svc:7946", defaultPort: 1)
+        #expect(given?.host == "gossip.svc" && given?.port == 7_946)
+        #expect(GivenAddress("dnssrv+gossip.svc", defaultPort: 1) == nil)
+        #expect(GivenAddress.remark(on: "dnssrv+gossip.svc").contains("dnssrv+ "))
+    }
+
     @Test func `a state that cannot be read is not known, and differs from no other`() throws {
         var looks = Looks(.dskit)
         try looks.twice {
@@ -237,6 +323,6 @@ import Wire
 
     @Test func `the page has a row for each finding`() throws {
         let page = try String(contentsOf: Repository.file("docs/inspect.md"), encoding: .utf8)
-        for code in SurveyCode.allCases { #expect(page.contains("\n| `\(code.rawValue)` | ")) }
+        for code in FindingCode.codes(from: .outside) { #expect(page.contains("\n| `\(code)` | ")) }
     }
 }

@@ -38,6 +38,24 @@ import Testing
         return run.conclusion()
     }
 
+    @Test(arguments: ["n0", "n4"])
+    func `one member that hears a dead one outweighs the trials that meet silence`(hearer: String) {
+        var run = Self.run(members: 5)
+        for (tester, targets) in run.firstRound() {
+            for target in targets {
+                run.add(Self.trial(), of: Link(from: tester, to: target), isSecond: false)
+            }
+        }
+        var silence = Self.trial(lost: 24)
+        (silence.connection, silence.bulk) = (.timedOut, .timedOut)
+        for tester in ["n0", "n1", "n2", "n3"] {
+            run.add(silence, of: Link(from: tester, to: "office"), isSecond: false)
+        }
+        #expect(run.conclusion().faults.map(\.cause) == [.unreachable])
+        run.add(complaint: LinkState(.wrongAddress), of: Link(from: hearer, to: "office"))
+        #expect(run.conclusion().faults.map(\.cause) == [.wrongAddress])
+    }
+
     @Test(arguments: [2, 3, 64]) func `a small cluster tries all pairs`(members: Int) {
         let round = Self.run(members: members).firstRound()
         #expect(round.count == members)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Inspection
+import Findings
 import LinkDiagnosis
 import ServiceRouting
 import TestSupport
@@ -92,8 +92,8 @@ import Testing
     @Test func `findings have the codes that were released`() throws {
         try Released.expectKept(
             "findings.txt",
-            in: SurveyCode.allCases.map { "inspect: \($0.rawValue)" }
-                + FindingCode.everyCode.map { "status and doctor: \($0)" }
+            in: FindingCode.codes(from: .outside).map { "inspect: \($0)" }
+                + FindingCode.codes(from: .inside).map { "status and doctor: \($0)" }
         )
     }
 }

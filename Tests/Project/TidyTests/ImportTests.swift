@@ -25,6 +25,7 @@ import Testing
         ],
         "HTTP1": ["Determinism", "TextForms"],
         "GatewayAPI": ["JSONText", "TextForms"],
+        "Findings": ["GatewayAPI", "TextForms"],
         "DNS": ["TextForms"],
         "ServiceRouting": ["Determinism", "TextForms"],
         "Counting": [],
@@ -47,12 +48,12 @@ import Testing
             "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
             "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
             "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis", "Inspection",
-            "DNS",
+            "DNS", "Findings",
             "ServiceRouting",
         ],
         "Inspection": [
             "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-            "TextForms", "MemberAddresses",
+            "TextForms", "MemberAddresses", "Findings",
         ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms", "JSONText", "FoundationEssentials"],
@@ -104,7 +105,7 @@ import Testing
         let pure: Set = [
             "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
             "GatewayAPI", "Simulation", "DNS", "TextForms", "BoundedCollections",
-            "ServiceRouting", "LinkDiagnosis",
+            "ServiceRouting", "LinkDiagnosis", "Findings",
         ]
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 package import LinkDiagnosis
 package import Memberlist
@@ -92,8 +93,8 @@ extension MemberCause {
                 return "it advertises \(place.address), where others cannot reach it; its packets "
                     + "come from \(source)"
             }
-            return "it advertises \(place.address), where another program answers, or one with "
-                + "another label"
+            return "\(place.address) accepts connections, but closes them or answers wrongly; "
+                + "that may be a forwarder without its program, another label, or another program"
         case .selfImpaired: return "this node itself was paused, so it may be wrong"
         case .reportedByOthers:
             let witnesses = observations.witnesses
@@ -133,11 +134,7 @@ extension MemberCause {
             return "Compare the keys of \(member) with those of this node: pingctl keys."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
         case .nameClaimed: return Self.renaming(place, observations)
-        case .wrongAddress:
-            let source = observations.compactMap(\.otherSource).last
-            let example = source.map { ", such as \(HostPort(authority: $0).host)" } ?? ""
-            return "Start \(member) with --advertise and an address that all members can "
-                + "reach\(example)."
+        case .wrongAddress: return Self.readdressing(place, observations)
         case .selfImpaired: return "Check the CPU time and the memory of this machine."
         case .reportedByOthers:
             let witness = observations.witnesses.first.map { name in
@@ -145,6 +142,21 @@ extension MemberCause {
             }
             return "To see the cause, run \(witness ?? "")pingctl doctor."
         }
+    }
+
+    private static func readdressing(_ place: Diagnosis.Place, _ observations: [MemberObservation])
+        -> String
+    {
+        guard let source = observations.compactMap(\.otherSource).last else {
+            return "Check that \(place.member) runs with the --label of the others, and that "
+                + "\(place.address) leads to it."
+        }
+        let host: String = HostPort(authority: source).host
+        guard host != place.host else {
+            return "Forward \(place.port) of \(host) to \(place.member), for TCP and UDP."
+        }
+        return "Start \(place.member) with --advertise and an address that all members can reach, "
+            + "such as \(host)."
     }
 
     private static func renaming(
@@ -190,7 +202,7 @@ extension MemberObservation {
     }
 
     /// The address from which the member's packets come, if that is not its own.
-    fileprivate var otherSource: String? {
+    package var otherSource: String? {
         if case .heardFrom(let source)? = missedProbe?.contact { source } else { nil }
     }
 }
@@ -208,16 +220,5 @@ extension [MemberObservation] {
             }
         }
         return names
-    }
-}
-
-extension [String] {
-    /// The first three names, as a sentence has them.
-    package var inWords: String {
-        let shown = prefix(3)
-        let more = count - shown.count
-        if more > 0 { return shown.joined(separator: ", ") + " and \(more) more" }
-        guard let last = shown.last, shown.count > 1 else { return shown.joined() }
-        return shown.dropLast().joined(separator: ", ") + " and " + last
     }
 }

@@ -115,7 +115,7 @@ extension MissedProbe.StreamPing {
         case .answered: "It answered a ping over TCP."
         case .refused: "The TCP connection was refused."
         case .unanswered: "It accepted a TCP connection, but did not answer."
-        case .stranger: "Another program answered over TCP."
+        case .stranger: "A TCP connection was accepted, and then closed or answered wrongly."
         case .timedOut: "No TCP connection was made in time."
         case .noRoute: "There is no route to its address."
         case .notTried: nil

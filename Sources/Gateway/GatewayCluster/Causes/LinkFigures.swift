@@ -62,7 +62,8 @@ package struct LinkFigures: Sendable {
         case .unresponsive: return "connections are accepted, but not answered"
         case .otherKey: return "the keys differ"
         case .otherLabel: return "the labels differ"
-        case .wrongAddress: return "the labels differ, or other programs answer"
+        case .wrongAddress:
+            return "connections are closed or answered wrongly, as with another label"
         case .notJoined: return "pings are answered, but the members do not know each other"
         case .unreachable, .nameClaimed, .selfImpaired, .reportedByOthers, .notReturned,
             .unexplained:

@@ -51,8 +51,9 @@ extension MemberCause {
         switch probe.contact {
         case .otherKey: return .otherKey
         case .otherLabel: return .otherLabel
-        case .heardFrom: return .wrongAddress
-        case .none, .heard: break
+        // An answer at the advertised address proves that address, wherever packets come from.
+        case .heardFrom where probe.streamPing != .answered: return .wrongAddress
+        case .none, .heard, .heardFrom: break
         }
         if probe.streamPing == .refused { return .processEnded }
         // The answers may have come while this process stood still.

@@ -106,6 +106,10 @@ package enum HistoryType: String, CaseIterable, Sendable {
     case memberDead = "member-dead"
     case memberLeave = "member-leave"
     case nameConflict = "name-conflict"
+    case findingBegin = "finding-begin"
+    case findingEnd = "finding-end"
+
+    var isOfFinding: Bool { self == .findingBegin || self == .findingEnd }
 
     init?(_ event: MemberEvent) {
         switch event {
@@ -128,6 +132,8 @@ package enum HistoryType: String, CaseIterable, Sendable {
         case .memberDead: "\(name) is dead\(reason)."
         case .memberLeave: "\(name) has left the cluster."
         case .nameConflict: "Another node, at \(address), claims the name \(name)."
+        case .findingBegin: "A finding about \(name) has begun."
+        case .findingEnd: "A finding about \(name) has ended."
         }
     }
 }
@@ -159,7 +165,7 @@ struct HistoryChange {
                 Diagnosis(observations, of: name, at: address)
                     ?? cause.map { Diagnosis($0, of: name, at: address) }
             case .nameConflict: Diagnosis(.nameClaimed, of: name, at: address, observations)
-            case .memberJoin, .memberAlive, .memberLeave: nil
+            case .memberJoin, .memberAlive, .memberLeave, .findingBegin, .findingEnd: nil
             }
     }
 
@@ -204,7 +210,7 @@ package struct HistoryFilter: Equatable, Sendable {
     static let answerBytes = 8 << 20
 
     var member: String?
-    /// Any type when empty.
+    /// When empty, the changes of members: clients of earlier releases know no other types.
     package var types: Set<HistoryType> = []
     /// Only entries from this time on, in milliseconds since 1970.
     package var since: Int64?
@@ -249,7 +255,7 @@ package struct HistoryFilter: Equatable, Sendable {
     private func includes(_ entry: HistoryEntry) -> Bool {
         if let after, entry.number <= after { return false }
         if let since, entry.at < since { return false }
-        if !types.isEmpty, !types.contains(entry.type) { return false }
+        if types.isEmpty ? entry.type.isOfFinding : !types.contains(entry.type) { return false }
         guard let member else { return true }
         return entry.member.utf8.count == member.utf8.count
             && entry.member.utf8.elementsEqual(member.utf8)

@@ -57,7 +57,7 @@ extension HistoryFilter {
 
     /// - `now`: milliseconds since 1970.
     init(_ query: Query, now: Int64) throws(Problem) {
-        try query.allow("member", "since", "types", "after", "limit")
+        try query.allow("member", "since", "types", "findings", "after", "limit")
         member = try query.single("member")
         guard member != "" else {
             throw .invalidRequest(field: "member", reason: "member must be the name of a member.")
@@ -68,6 +68,12 @@ extension HistoryFilter {
             for name in list.parts(separatedBy: ",") {
                 types.insert(try Self.type(name))
             }
+        }
+        guard let addsFindings = Bool(try query.single("findings") ?? "false") else {
+            throw .invalidRequest(field: "findings", reason: "findings must be true or false.")
+        }
+        if addsFindings {
+            types.formUnion(HistoryType.allCases.filter { types.isEmpty || $0.isOfFinding })
         }
         guard let text = try query.single("limit") else { return }
         guard let limit = Int(digits: text), Self.limits.contains(limit) else {

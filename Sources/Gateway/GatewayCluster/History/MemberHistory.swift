@@ -5,6 +5,7 @@ import Determinism
 import FoundationEssentials
 package import GatewayAPI
 package import GatewayRequests
+import JSONText
 package import Journal
 import LinkDiagnosis
 package import Memberlist
@@ -111,6 +112,26 @@ package final class MemberHistory: Sendable {
         case .serf(.report(.reaped(let member))): hide(member.name.text)
         case .received, .abandoned, .serf: break
         }
+    }
+
+    /// Adds an entry that changes no member; call this on the node's thread.
+    package func append(
+        _ type: HistoryType,
+        of name: String,
+        _ body: (_ number: UInt64, _ at: String) -> HistoryEntryBody
+    ) {
+        let (number, at): (UInt64, Int64) = (state.withLock { $0.log.next }, now)
+        var json: JSONWriter = JSONWriter(capacity: 512)
+        body(number, Timestamp.rfc3339(unixMilliseconds: at)).write(to: &json)
+        let entry: HistoryEntry = .init(
+            number: number,
+            at: at,
+            type: type,
+            member: name,
+            json: json.bytes
+        )
+        state.withLock { $0.log.append(entry) }
+        store?.changed { [weak self] in self?.content }
     }
 
     private func noteLiving(_ event: MemberEvent) {

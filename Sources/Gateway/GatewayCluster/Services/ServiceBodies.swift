@@ -66,6 +66,6 @@ extension ServiceBody {
 }
 
 extension Service {
-    /// Instances that an error or a finding names.
+    /// Instances that an error names.
     package static let namedInstances: Int = 20
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
@@ -36,6 +37,7 @@ struct ClusterView: Equatable, Sendable {
     var members: [String]?
     /// Members whose state has changed lately, if `members` has names.
     var unsettled: [String] = []
+    var refusedReturns: RefusedReturns = RefusedReturns()
 
     /// Identifies the set of living members: FNV-1a (64 bits) of their sorted names, a zero byte
     /// behind each, in hexadecimal.
@@ -84,6 +86,10 @@ extension ClusterView {
         json.closeArray()
         json.member("members", members)
         if members != nil { json.member("unsettled", unsettled) }
+        if refusedReturns != RefusedReturns() {
+            json.member("otherKey", refusedReturns.otherKey)
+            json.member("otherLabel", refusedReturns.otherLabel)
+        }
         json.closeObject()
         return json.bytes
     }
@@ -109,6 +115,9 @@ extension ClusterView {
                 }
             case "members": members = try json.names()
             case "unsettled": unsettled = try json.names()
+            case "otherKey": refusedReturns.otherKey = try json.names(atMost: RefusedReturns.limit)
+            case "otherLabel":
+                refusedReturns.otherLabel = try json.names(atMost: RefusedReturns.limit)
             default: try json.skip()
             }
         }
@@ -203,8 +212,10 @@ extension JSONReader {
         return elements
     }
 
-    fileprivate mutating func names() throws(JSONError) -> [String] {
-        try array(atMost: ClusterView.nameLimit) { json throws(JSONError) in
+    fileprivate mutating func names(atMost limit: Int = ClusterView.nameLimit) throws(JSONError)
+        -> [String]
+    {
+        try array(atMost: limit) { json throws(JSONError) in
             try json.text(atMost: 1_024)
         }
     }

@@ -12,6 +12,7 @@ package struct DiagnosisRoutes: Sendable {
     package let trials: TrialExchange
     private let foreign: ForeignViews
     private let examination: SelfExamination
+    private let recorder: FindingRecorder = FindingRecorder()
 
     package init(
         _ access: NodeAccess,
@@ -49,6 +50,9 @@ package struct DiagnosisRoutes: Sendable {
         DoctorRoute(doctor).add(to: &routes)
     }
 
-    /// Begins to sample the counters whose growth is a finding.
-    package func start() { examination.recent.follow(examination.access, examination.counts) }
+    /// Begins to sample the counters whose growth is a finding, and to record findings.
+    package func start() {
+        examination.recent.follow(examination.access, examination.counts)
+        recorder.follow(examination)
+    }
 }

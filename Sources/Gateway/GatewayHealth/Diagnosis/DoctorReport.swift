@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import Inspection
@@ -106,17 +107,20 @@ struct DoctorReport: Sendable {
             probeTimeout: own.report.probeTimeout
         )
         let links: [FindingBody] = words.findings(of: conclusion.faults)
-        let findings =
-            links + own.routeFindings(beside: links) + comparison.findings(conclusion)
-            + own.services
+        var facts: ClusterFacts = own.facts(links: links, nodes: comparison.findings(conclusion))
+        facts.gaps += unchecked(conclusion)
+        facts.refusedReturns = .known(
+            comparison.witnesses.reduce(into: [:]) { $0[$1.name] = $1.view.refusedReturns }
+        )
+        let assessment: Assessment = Assessment(facts)
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(
             at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),
             asked: 1 + asked.count,
             answered: 1 + asked.count - silent.count,
             silent: silent.sorted { $0.key < $1.key }.map { .init(member: $0, reason: $1) },
-            findings: findings.withoutEffects.bySeverity,
-            unchecked: own.unchecked + unchecked(conclusion)
+            findings: assessment.findings,
+            unchecked: assessment.unchecked
         )
         let living = Set(own.roster.members.filter(\.isPresent).map(\.name))
         let tested = conclusion.trials.keys.filter { living.isSuperset(of: [$0.from, $0.to]) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
@@ -88,7 +89,6 @@ struct FaultReport: Sendable {
         }
         return FindingBody(
             .isolated,
-            .error,
             of: name,
             isSilent
                 ? "\(others) do not answer \(name) any more, and no member does; its own network "

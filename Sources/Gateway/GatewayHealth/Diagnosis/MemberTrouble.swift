@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
@@ -22,10 +23,7 @@ struct MemberTrouble: Equatable, Sendable {
     var code: String { cause.rawValue }
 
     var severity: Severity {
-        switch (state, diagnosis?.cause) {
-        case (.dead, _), (_, .nameClaimed): .error
-        case (.alive, _), (.suspect, _), (.left, _): .warning
-        }
+        state == .dead ? .error : FindingCode(rawValue: code)?.severity ?? .warning
     }
 
     /// What is wrong, and why, as a sentence.

@@ -156,7 +156,10 @@ struct MemberWatch: Sendable {
         case .unanswered: return .unresponsive
         case .otherKey: return .otherKey
         case .stranger: return observed?.isMismatch == true ? observed : .wrongAddress
-        case .timedOut, .noRoute: return observed == .wrongAddress ? observed : .unreachable
+        case .timedOut, .noRoute:
+            // Silence refutes a port that hung up before, but not packets from another address.
+            let isHeard: Bool = observations.contains { $0.otherSource != nil }
+            return observed == .wrongAddress && isHeard ? observed : .unreachable
         case .answered, .notTried: return observed
         }
     }

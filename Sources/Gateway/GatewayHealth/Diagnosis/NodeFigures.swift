@@ -77,6 +77,8 @@ final class RecentCounts: Sendable {
     struct Growth: Sendable {
         var counts = CountsByName()
         var period: Duration = .zero
+        /// The growth in the last two to four minutes; `nil` if no sample is that old.
+        var latest: CountsByName?
     }
 
     private struct Sample: Sendable {
@@ -113,13 +115,21 @@ final class RecentCounts: Sendable {
 
     /// By how much these counters have grown since the oldest sample.
     func growth(to counters: [String: UInt64], at now: Instant) -> Growth {
-        guard let oldest = samples.withLock({ $0.first }) else { return Growth() }
-        var growth = Growth(period: now - oldest.at)
-        for (name, count) in counters {
-            // A counter that is new has begun at zero.
-            let before = oldest.counters[name] ?? 0
-            if count > before { growth.counts.values[name] = count - before }
+        let samples: Deque<Sample> = samples.withLock { $0 }
+        guard let oldest = samples.first else { return Growth() }
+        func growth(since sample: Sample) -> CountsByName {
+            var counts: CountsByName = CountsByName()
+            for (name, count) in counters {
+                // A counter that is new has begun at zero.
+                let before: UInt64 = sample.counters[name] ?? 0
+                if count > before { counts.values[name] = count - before }
+            }
+            return counts
         }
-        return growth
+        return Growth(
+            counts: growth(since: oldest),
+            period: now - oldest.at,
+            latest: samples.last { now - $0.at >= Self.interval }.map(growth(since:))
+        )
     }
 }

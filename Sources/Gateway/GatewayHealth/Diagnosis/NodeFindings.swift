@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import Findings
 import GatewayAPI
 import HTTPServer
-import LinkDiagnosis
 import Memberlist
 import TextForms
 
@@ -16,6 +16,8 @@ enum NodeFindings {
     /// How long a node may look for its cluster before that is a finding: a healthy one joins at
     /// once.
     static let joinTime = Duration.seconds(2)
+    /// With no more free descriptors than these, some connections already fail.
+    private static let spareDescriptors: UInt64 = 4
 
     static func of(_ node: NodeFigures) -> [FindingBody] {
         [
@@ -28,7 +30,6 @@ enum NodeFindings {
     private static func searching(_ node: NodeFigures) -> FindingBody {
         FindingBody(
             .notJoined,
-            .warning,
             of: node.name,
             "\(node.name) has just started, and is still looking for the members of its cluster.",
             advice: "Ask again in a few seconds.",
@@ -49,7 +50,7 @@ enum NodeFindings {
         return [
             FindingBody(
                 .notJoined,
-                .error,
+                as: .error,
                 of: node.name,
                 ([summary] + reasons.prefix(1)).joined(separator: " "),
                 advice: readiness.isRefused
@@ -67,7 +68,6 @@ enum NodeFindings {
         return [
             FindingBody(
                 .addressLost,
-                .error,
                 of: node.name,
                 "\(node.name) listens on \(address), but its machine has lost that address.",
                 advice: "Give the machine the address again, or restart pingd with the new one."
@@ -80,7 +80,6 @@ enum NodeFindings {
         return [
             FindingBody(
                 .nameDelaysAlerts,
-                .warning,
                 of: node.name,
                 "The name \(node.name) sorts before that of \(delayed) "
                     + (delayed == 1 ? "Alertmanager, which waits" : "Alertmanagers, which wait")
@@ -110,10 +109,9 @@ enum NodeFindings {
         }
         return [
             FindingBody(
-                code: MemberCause.selfImpaired.rawValue,
-                severity: Severity.warning.rawValue,
-                member: node.name,
-                summary: "\(node.name) answers late, so it may declare living members dead.",
+                .selfImpaired,
+                of: node.name,
+                "\(node.name) answers late, so it may declare living members dead.",
                 advice: "Check the CPU time, the memory and the network of its machine.",
                 evidence: evidence
             )
@@ -128,7 +126,6 @@ enum NodeFindings {
             findings.append(
                 FindingBody(
                     .packetsLost,
-                    .warning,
                     of: node.name,
                     "\(node.name) lost \(lost) packets \(time), because it read them too late.",
                     advice: "Give its machine more CPU time, or raise net.core.rmem_max."
@@ -140,7 +137,6 @@ enum NodeFindings {
             findings.append(
                 FindingBody(
                     .incompatibleVersions,
-                    .error,
                     of: node.name,
                     "\(node.name) ignores a member with incompatible protocol versions.",
                     advice: "Compare protocol and delegate of the members in pingctl members -o "
@@ -155,7 +151,6 @@ enum NodeFindings {
             findings.append(
                 FindingBody(
                     .foreignPackets,
-                    .warning,
                     of: node.name,
                     "\(node.name) gets packets with another key or label.",
                     advice: "Search its log for \"differs from ours\", which names the sender's "
@@ -177,7 +172,6 @@ enum NodeFindings {
         }
         return FindingBody(
             .packetsDropped,
-            .warning,
             of: node.name,
             "\(node.name) dropped \(dropped) packets and messages \(recently(node)).",
             advice: "To see the senders in its log, start it with --log-level debug.",
@@ -204,7 +198,7 @@ enum NodeFindings {
         return [
             FindingBody(
                 .certificateExpires,
-                isOver ? .error : .warning,
+                as: isOver ? .error : .warning,
                 of: node.name,
                 isOver
                     ? "The TLS certificate of \(node.name) has expired; clients do not trust it."
@@ -221,12 +215,14 @@ enum NodeFindings {
         if let open = node.openDescriptors, let limit = node.maximumDescriptors, limit > 0,
             open > limit / 5 * 4
         {
+            let isExhausted: Bool = open + spareDescriptors >= limit
             findings.append(
                 FindingBody(
                     .descriptorsLow,
-                    .warning,
+                    as: isExhausted ? .error : .warning,
                     of: node.name,
-                    "\(node.name) has \(open) open file descriptors; the limit is \(limit).",
+                    "\(node.name) has \(open) open file descriptors; the limit is \(limit)."
+                        + (isExhausted ? " New connections and checks of services fail." : ""),
                     advice: "Lower http-max-connections, or raise LimitNOFILE of the service."
                 )
             )
@@ -238,7 +234,6 @@ enum NodeFindings {
             findings.append(
                 FindingBody(
                     .connectionsRefused,
-                    .warning,
                     of: node.name,
                     "\(node.name) refused \(refused) HTTP connections \(recently(node)).",
                     advice: "Check that clients close unused connections, or raise "
@@ -256,7 +251,6 @@ enum NodeFindings {
             findings.append(
                 FindingBody(
                     .messagesWaiting,
-                    .warning,
                     of: node.name,
                     "\(waiting) messages wait to be sent at \(node.name).",
                     advice: "Send less, or check the members that accept messages slowly."
@@ -266,12 +260,14 @@ enum NodeFindings {
         let failed = node.growth.counts.sum(CountName.failedCopies)
         let copies = node.growth.counts.sum(CountName.sentCopies) + failed
         if failed >= 10, failed > copies / 10 {
+            let isOver: Bool = node.growth.latest?.sum(CountName.failedCopies) == 0
             findings.append(
                 FindingBody(
                     .messagesFailing,
-                    .warning,
+                    as: isOver ? .note : .warning,
                     of: node.name,
-                    "\(failed) of \(copies) messages from \(node.name) failed \(recently(node)).",
+                    "\(failed) of \(copies) messages from \(node.name) failed \(recently(node))."
+                        + (isOver ? " No message has failed in the last 2 min." : ""),
                     advice: "See the results in the responses to the senders, and pingctl members."
                 )
             )

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
@@ -47,7 +48,7 @@ extension SelfExamination.Result {
         let relays: [String] = Set(detours.map(\.relay)).sorted()
         return FindingBody(
             .detour,
-            severity,
+            as: severity,
             of: report.name,
             "\(report.name) reaches \(detours.map(\.to).inWords) through \(relays.inWords), "
                 + "because direct connections fail.",
@@ -62,7 +63,6 @@ extension SelfExamination.Result {
     private func finding(unreachable names: [String]) -> FindingBody {
         FindingBody(
             .noRoute,
-            .warning,
             of: report.name,
             "\(report.name) cannot connect to \(names.inWords), so messages and calls wait.",
             advice: "Check that TCP gets through to the gossip port, in both directions. A "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayMessages
@@ -25,10 +26,24 @@ struct SelfExamination: Sendable {
         var isReady: Bool
         /// What this node cannot know at the moment, a sentence each.
         var unchecked: [String]
-        /// Findings about the services of the cluster.
-        var services: [FindingBody] = []
+        var services: Collected<[ServiceFacts]> = .notAsked
         /// The members that this node does not reach directly.
         var routes: [String: LaneRoute] = [:]
+        var refusedReturns: RefusedReturns = RefusedReturns()
+        var unansweredJoins: Collected<[String: String]> = .notAsked
+        /// Findings of other members about themselves that explain what this node sees.
+        var told: [FindingBody] = []
+
+        /// Returns this node's facts, with the findings about links and about nodes.
+        func facts(links: [FindingBody], nodes: [FindingBody]) -> ClusterFacts {
+            var facts: ClusterFacts = ClusterFacts(from: .inside)
+            (facts.members, facts.services) = (.known(roster.facts), services)
+            facts.measured = links + routeFindings(beside: links) + nodes
+            facts.gaps = unchecked
+            facts.unansweredJoins = unansweredJoins
+            facts.refusedReturns = .known([report.name: refusedReturns])
+            return facts
+        }
     }
 
     /// Members that have fallen silent within this time may explain a poor health score.
@@ -81,8 +96,11 @@ struct SelfExamination: Sendable {
             unchecked: Self.unchecked(report.name, readiness)
                 + (figures.stored?.isComplete == false
                     ? ["The journal of \(report.name) has not told what waits in it."] : []),
-            services: access.roster.servicesSoFar.findings,
-            routes: access.node.routes.all
+            services: access.roster.servicesSoFar.facts,
+            routes: access.node.routes.all,
+            refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
+            // A node that has not joined says so, with the same addresses.
+            unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked
         )
     }
 

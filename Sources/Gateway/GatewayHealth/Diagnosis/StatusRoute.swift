@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
@@ -25,7 +26,10 @@ struct StatusRoute: Sendable {
     private func status(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
         var found = try await examination.examine()
-        found.troubles = await witnesses.explain(found.troubles, in: found.roster)
+        let own: SelfExamination.Result = found
+        async let told: [FindingBody] = witnesses.explain(own.services, in: own.roster)
+        found.troubles = await witnesses.explain(own.troubles, in: own.roster)
+        found.told = await told
         let body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
         return Response(json: body, capacity: 1_024)
     }
@@ -35,9 +39,7 @@ extension StatusBody {
     /// Sums up what a node has found, with the most severe findings first.
     init(_ found: SelfExamination.Result, version: String, at now: Int64) {
         let report = found.report
-        let links: [FindingBody] = found.members.filter { !found.isRefuted($0) }
-        let findings = (links + found.routeFindings(beside: links) + found.services + found.own)
-            .withoutEffects.bySeverity
+        let assessment: Assessment = found.assessment
         self.init(
             at: Timestamp.rfc3339(unixMilliseconds: now),
             node: Node(
@@ -49,8 +51,8 @@ extension StatusBody {
                 ready: found.isReady
             ),
             counts: MembersBody.Counts(found.roster),
-            findings: findings,
-            unchecked: found.unchecked
+            findings: assessment.findings,
+            unchecked: assessment.unchecked
         )
     }
 }
@@ -59,8 +61,11 @@ extension SelfExamination.Result {
     /// Failing links from which members that were not probed lately no longer count as reached.
     private static let manyFailures: Int = 4
 
+    /// What is wrong, as this node sees it.
+    var assessment: Assessment { Assessment(facts(links: members.filter { !isRefuted($0) }, nodes: own + told)) }
+
     /// Findings about the other members, from this node's own links alone.
-    fileprivate var members: [FindingBody] {
+    private var members: [FindingBody] {
         var (links, complaints) = ([Link: LinkState](), [Link: LinkState]())
         let byLink = Dictionary(
             troubles.map { (Link(from: report.name, to: $0.name), $0) },

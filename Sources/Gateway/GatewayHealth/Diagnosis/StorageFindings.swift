@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import Findings
 import GatewayAPI
 import GatewayMessages
 import Journal
@@ -31,7 +32,6 @@ struct StorageFindings {
         return [
             FindingBody(
                 .journalFailing,
-                .error,
                 of: node.name,
                 "\(node.name) cannot store messages: \(trouble).",
                 advice: "Free or repair the disk of its data directory.",
@@ -48,7 +48,6 @@ struct StorageFindings {
             .map {
                 FindingBody(
                     .messagesLost,
-                    .error,
                     of: node.name,
                     "The consumer \($0.name) of \(node.name) has lost \(Self.text($0.lost)).",
                     advice:
@@ -60,7 +59,6 @@ struct StorageFindings {
             findings.append(
                 FindingBody(
                     .messagesLost,
-                    .error,
                     of: node.name,
                     "\(node.name) has deleted \(Self.text(stored.unread.lost, "durable message")) "
                         + "that no reader had fetched.",
@@ -83,7 +81,6 @@ struct StorageFindings {
         return [
             FindingBody(
                 .inboxFull,
-                .warning,
                 of: node.name,
                 "The inbox of \(node.name) is full: \(stored.backlog.messages) messages wait for "
                     + "their reader, and further durable ones wait at their senders.",
@@ -99,7 +96,6 @@ struct StorageFindings {
             guard let idle = consumer.idle, holdsMuch || isLong(idle) else { return nil }
             return FindingBody(
                 .consumerBehind,
-                .warning,
                 of: node.name,
                 "The consumer \(consumer.name) of \(node.name) is \(Self.text(messages)) behind"
                     + (holdsMuch ? ", and they fill the inbox." : "."),
@@ -120,7 +116,6 @@ struct StorageFindings {
             let subject = topic.name.map { " with the topic \($0)" } ?? ""
             return FindingBody(
                 .messagesUnread,
-                .warning,
                 of: node.name,
                 "\(node.name) keeps \(Self.text(topic.messages, "durable message"))\(subject) for "
                     + "a reader.",
@@ -158,7 +153,6 @@ struct StorageFindings {
         return [
             FindingBody(
                 .deadLetters,
-                .warning,
                 of: node.name,
                 "\(node.name) has \(stored.deadLetters) dead letters: messages that a consumer "
                     + "never acknowledged.",
@@ -181,7 +175,6 @@ struct StorageFindings {
             guard isFilling || reason == .inboxFull || reason == .notConfirmed else { return nil }
             return FindingBody(
                 isFilling ? .outboxFilling : .outboxBlocked,
-                .warning,
                 of: node.name,
                 "\(node.name) keeps \(Self.text(recipient.held.messages, "durable message")) for "
                     + "\(recipient.name), because \(reason.sentence).",
@@ -208,7 +201,6 @@ struct StorageFindings {
         return [
             FindingBody(
                 .messagesExpired,
-                .warning,
                 of: node.name,
                 "\(count) durable messages expired at \(node.name) \(NodeFindings.recently(node)), "
                     + "before their recipients had confirmed them.",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
@@ -48,7 +49,6 @@ struct ViewComparison: Sendable {
         return accusers.sorted { $0.key < $1.key }.prefix(20).map { name, accusers in
             FindingBody(
                 .viewsDiffer,
-                .warning,
                 of: name,
                 "\(name) answers pings, but is dead for \(accusers.inWords).",
                 advice: "If that lasts for a minute, run pingctl status at \(name): it may not "
@@ -131,7 +131,6 @@ extension ViewComparison {
             findings.append(
                 FindingBody(
                     .partialView,
-                    .warning,
                     of: strangers.count == 1 ? strangers[0] : nil,
                     "Most members do not have \(strangers.sorted().inWords) in their lists.",
                     advice: Self.joining
@@ -152,7 +151,6 @@ extension ViewComparison {
     private static func partialView(of name: String, _ missing: [String]) -> FindingBody {
         FindingBody(
             .partialView,
-            .warning,
             of: name,
             "\(name) does not have \(missing.inWords) in its list, but other members see them "
                 + "alive.",
@@ -172,7 +170,7 @@ extension ViewComparison {
 
     /// What the members have found out about themselves; one finding for many with the same.
     private var own: [FindingBody] {
-        let known = FindingCode.everyCode
+        let known = FindingCode.codes(from: .inside)
         let findings = witnesses.flatMap { witness in
             witness.view.findings.filter { known.contains($0.code) }.map { finding in
                 var finding = finding
@@ -180,7 +178,10 @@ extension ViewComparison {
                 return finding
             }
         }
-        let kinds = Dictionary(grouping: findings, by: \.code).sorted { $0.key < $1.key }
+        // By severity too, or one member's note would stand for the warnings of the others.
+        let kinds = Dictionary(grouping: findings) { "\($0.code) \($0.severity)" }.sorted {
+            $0.key < $1.key
+        }
         return kinds.flatMap { _, alike -> [FindingBody] in
             guard alike.count > Self.shownOfOneKind, let first = alike.first else { return alike }
             var finding = first
@@ -217,7 +218,6 @@ extension ViewComparison {
         return [
             FindingBody(
                 .clockOff,
-                .warning,
                 of: wrong.count == 1 && witnesses.count > 2 ? first.name : nil,
                 summary,
                 advice: "Synchronise the clocks of all machines with NTP.",
@@ -234,7 +234,6 @@ extension ViewComparison {
         return [
             FindingBody(
                 .versionsDiffer,
-                .note,
                 "The members run \(versions.count) versions of pingd.",
                 advice:
                     "Update the older members at a convenient time; the versions work together.",

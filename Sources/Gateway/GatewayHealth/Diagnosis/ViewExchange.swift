@@ -46,7 +46,8 @@ package struct ViewExchange: Sendable {
             version: version,
             clock: WallClock.microseconds / 1_000,
             troubles: found.troubles,
-            findings: found.own
+            findings: found.own,
+            refusedReturns: found.refusedReturns
         )
     }
 

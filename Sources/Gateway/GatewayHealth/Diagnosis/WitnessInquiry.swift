@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
+import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
 import Memberlist
 
-/// Asks the members that found another one silent why that is so, for a node that knows it only
-/// from them.
+/// Asks other members for the causes of what this node knows only from their gossip.
 struct WitnessInquiry: Sendable {
     /// Witnesses that are asked for one answer to a client.
     private static let limit = 3
@@ -22,20 +23,11 @@ struct WitnessInquiry: Sendable {
         let unclear = Set(troubles.filter(\.needsWitness).map(\.name))
         let witnesses = witnesses(of: unclear, in: roster)
         guard !witnesses.isEmpty else { return troubles }
-        let known = ViewComparison.KnownMembers(roster, at: 0)
-        let digest = ClusterView.digest(of: roster)
         var answers: [String: (witness: String, trouble: MemberTrouble)] = [:]
-        await withTaskGroup(of: ViewExchange.PeerView.self) { group in
-            for name in witnesses {
-                group.addTask { [exchange] in
-                    await exchange.ask(name, knowing: known, digest, within: Self.timeout)
-                }
-            }
-            for await case .view(let witness) in group {
-                for trouble in witness.view.troubles
-                where unclear.contains(trouble.name) && !trouble.needsWitness {
-                    answers[trouble.name] = (witness.name, trouble)
-                }
+        for witness in await views(of: witnesses, in: roster) {
+            for trouble in witness.view.troubles
+            where unclear.contains(trouble.name) && !trouble.needsWitness {
+                answers[trouble.name] = (witness.name, trouble)
             }
         }
         return troubles.map { trouble in
@@ -44,6 +36,40 @@ struct WitnessInquiry: Sendable {
             trouble.diagnosis = answer.diagnosis
             trouble.evidence = ["Reported by \(witness)."] + answer.evidence
             return trouble
+        }
+    }
+
+    /// Returns the findings of members whose checks fail through no fault of their applications.
+    func explain(_ services: Collected<[ServiceFacts]>, in roster: MemberSnapshot) async
+        -> [FindingBody]
+    {
+        guard case .known(let services) = services else { return [] }
+        let failing: [String] = services.flatMap(\.instances)
+            .filter { $0.health == .failing && $0.member != roster.localName }.map(\.member)
+        guard !failing.isEmpty else { return [] }
+        let asked: [String] = Array(Set(failing).sorted().prefix(Self.limit))
+        return await views(of: asked, in: roster).compactMap { witness in
+            var finding: FindingBody? = witness.view.findings.first(where: \.disablesChecks)
+            finding?.member = witness.name
+            return finding
+        }
+    }
+
+    /// The views of those members that answer in time.
+    private func views(of names: [String], in roster: MemberSnapshot) async -> [ViewComparison
+        .Witness]
+    {
+        let known: ViewComparison.KnownMembers = ViewComparison.KnownMembers(roster, at: 0)
+        let digest: String = ClusterView.digest(of: roster)
+        return await withTaskGroup(of: ViewExchange.PeerView.self) { group in
+            for name in names {
+                group.addTask { [exchange] in
+                    await exchange.ask(name, knowing: known, digest, within: Self.timeout)
+                }
+            }
+            var views: [ViewComparison.Witness] = []
+            for await case .view(let witness) in group { views.append(witness) }
+            return views.sorted { $0.name < $1.name }
         }
     }
 

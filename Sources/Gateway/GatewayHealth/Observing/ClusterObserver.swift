@@ -64,6 +64,7 @@ package final class ClusterObserver: MemberSource {
     let startedAt: Instant = MonotonicClock.now
     private let logger: Logger
     private let lookup: GivenAddressLookup
+    private let recorder: FindingRecorder = FindingRecorder()
     private let state: Mutex<State>
     private let progress: Mutex<Progress>
     /// Held while the delegate is called, which expects one event after the other.
@@ -152,6 +153,19 @@ package final class ClusterObserver: MemberSource {
             publish(round, next.members.sorted, hasAnswer: next.cycle.hasAnswer)
             delegate.didPublish()
         }
+        guard next.cycle.hasAnswer else { return }
+        let listed: MemberSnapshot = delegate.roster.soFar.snapshot
+        for name in Successors(program: next.cycle.survey.program).replaced(among: listed.members) {
+            _ = delegate.history.remove(name, from: listed)
+        }
+        let judged: ObserverDiagnosis = ObserverDiagnosis(round, delegate.roster, delegate.history)
+        recorder.record(
+            judged.findings,
+            by: settings.name,
+            judged.members,
+            in: delegate.history,
+            of: self
+        )
     }
 
     private func look(_ cycle: inout LookCycle, with inspector: Inspector) async {
@@ -231,21 +245,17 @@ package final class ClusterObserver: MemberSource {
     ]
 
     private static let roundMetrics: [Metric<Round>] = [
-        .gauge("observer_findings", "Errors and warnings of --observe, apart from dead members.") {
-            $0.report.findings.count {
-                $0.severity != "note" && $0.code != SurveyCode.memberFailed.rawValue
-            }
-        },
         .gauge("observer_silent_addresses", "Addresses that gave --observe no readable answer.") {
             $0.report.silent.count
-        },
+        }
     ]
 
     /// Declares the metrics, for a node.
     package static let noReadings: Readings =
         Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
+        + Readings(ObserverDiagnosis.metrics, of: nil)
 
-    /// The present numbers; those of the findings are missing while no member answers.
+    /// The present numbers; those of the round are missing while no member answers.
     var readings: Readings {
         let state: State = state.withLock { $0 }
         return Readings(Self.metrics, of: state)
@@ -271,4 +281,5 @@ extension ClusterObserver.Round {
 /// Hears the changes that an observer finds, and remembers the members that are gone.
 package protocol ObserverDelegate: NodeDelegate {
     var history: MemberHistory { get }
+    var roster: Roster { get }
 }

@@ -76,6 +76,7 @@ struct LookCycle: Sendable {
             }
         }
         (view.state.parts, view.state.instances, view.state.silences) = ([], [], [])
+        view.state.partitions = []
         fresh.record(.success(view), from: address)
     }
 

@@ -1,73 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
+import Findings
 import GatewayAPI
 import GatewayCluster
 import Inspection
 import Memberlist
 
-/// What an observer has found, and what it could not check, for `GET /status` and `GET /doctor`.
+/// Collects an observer's facts, so that `GET /status`, `GET /doctor` and the metrics agree.
 struct ObserverDiagnosis: Sendable {
-    /// Dead and suspect members with a finding each.
-    private static let shown: Int = 20
+    static let metrics: [Metric<ObserverDiagnosis>] = [
+        .gauge("observer_findings", "Errors and warnings of --observe, apart from dead members.") {
+            found in found.findings.count { !$0.isNote && !found.isCountedAsDead($0) }
+        },
+        .gauge("observer_unchecked", "Things that --observe could not check.") {
+            $0.unchecked.count
+        },
+    ]
 
-    private(set) var findings: [FindingBody] = []
-    private(set) var unchecked: [String] = []
+    let members: RosterSnapshot
+    private let assessment: Assessment
 
-    /// - Parameters:
-    ///   - round: `nil` until the first round of looks has ended.
-    ///   - roster: the members, with those that the tables have dropped.
-    ///   - forgotten: the names that an operator has removed.
-    init(_ round: ClusterObserver.Round?, _ roster: RosterSnapshot, forgotten: Set<String>) {
-        guard let round else {
-            unchecked = ["The first look at the cluster has not ended yet."]
-            return
-        }
-        unchecked = round.lookupFailures
-        guard roster.isComplete else {
+    var findings: [FindingBody] { assessment.findings }
+    var unchecked: [String] { assessment.unchecked }
+    /// The numbers for alerts; they are missing while no member answers.
+    var readings: Readings { Readings(Self.metrics, of: members.isComplete ? self : nil) }
+
+    /// `round` is `nil` until the first round of looks has ended.
+    init(_ round: ClusterObserver.Round?, _ roster: Roster, _ history: MemberHistory) {
+        members = roster.soFar
+        var facts: ClusterFacts = ClusterFacts(from: .outside)
+        facts.gaps = round?.lookupFailures ?? []
+        if let round, members.isComplete {
+            let former: [String: FormerMembers.Entry] = history.formerMembers
+            facts.members = .known(members.snapshot.facts)
+            facts.services = roster.servicesSoFar.facts
+            facts.gaps += round.report.unchecked
+            facts.measured = round.report.findings.filter {
+                $0.kind != .memberFailed || former[$0.member ?? ""]?.ending != .removed
+            }
+        } else if let round {
             // What members have said before may be long out of date.
-            let isSilent: Bool = round.report.answered == 0
-            let reason: String = isSilent ? "No member answers, so the" : "The"
-            unchecked.insert("\(reason) state of the cluster is not known.", at: 0)
-            return
+            let reason: String = round.report.answered == 0 ? "No member answers, so the" : "The"
+            facts.members = .unknown("\(reason) state of the cluster is not known.")
+        } else {
+            facts.members = .unknown("The first look at the cluster has not ended yet.")
         }
-        unchecked += round.report.unchecked
-        findings = round.report.findings.filter {
-            $0.code != SurveyCode.memberFailed.rawValue || !forgotten.contains($0.member ?? "")
-        }
-        findings += troubles(in: roster.snapshot)
-        findings = ["error", "warning", "note"].flatMap { severity in
-            findings.filter { $0.severity == severity }
-        }
+        assessment = Assessment(facts)
     }
 
-    /// Findings about dead and suspect members that no other finding names.
-    ///
-    /// The tables drop a dead member after half a minute, and the roster keeps it.
-    private func troubles(in roster: MemberSnapshot) -> [FindingBody] {
-        let named: Set<String> = Set(findings.compactMap(\.member))
-        let members: [Member] = roster.members.filter {
-            ($0.state == .dead || $0.state == .suspect) && !named.contains($0.name)
-        }
-        var troubles: [FindingBody] = members.prefix(Self.shown).map(Self.finding)
-        if members.count > troubles.count {
-            troubles[troubles.count - 1].evidence
-                .append("\(members.count - troubles.count) more members are dead or suspect.")
-        }
-        return troubles
-    }
-
-    private static func finding(about member: Member) -> FindingBody {
-        let isDead: Bool = member.state == .dead
-        return FindingBody(
-            code: (isDead ? SurveyCode.memberFailed : .memberSuspect).rawValue,
-            severity: "warning",
-            member: member.name,
-            since: Timestamp.rfc3339(unixMilliseconds: member.sinceUnixMilliseconds),
-            summary: isDead
-                ? "\(member.name) is gone, and was not seen to leave."
-                : "\(member.name) does not answer the probes of other members.",
-            advice: "Check \(member.name) at \(member.address)."
-                + (isDead ? " If it is gone for good, remove it with pingctl forget." : "")
-        )
+    /// Whether `pingd_members` shows the finding; it lacks members that only Serf's state names.
+    private func isCountedAsDead(_ finding: FindingBody) -> Bool {
+        finding.kind == .memberFailed && members.snapshot.member(named: finding.member ?? "") != nil
     }
 }

@@ -50,6 +50,7 @@ package struct ObserverRoutes: Sendable {
         sampler = Sampler(members: { roster.soFar.snapshot }, received: { 0 })
         counts = NamedCounts(sources: [
             { server.readings }, { feed.readings }, { observer.readings },
+            { ObserverDiagnosis(observer.latestRound, roster, history).readings },
         ])
     }
 
@@ -103,18 +104,11 @@ package struct ObserverRoutes: Sendable {
         return Response(json: body, capacity: 2_048)
     }
 
-    private func diagnosis(
-        of round: ClusterObserver.Round?,
-        _ members: RosterSnapshot
-    ) -> ObserverDiagnosis {
-        let forgotten = history.formerMembers.filter { $0.value.ending == .removed }
-        return ObserverDiagnosis(round, members, forgotten: Set(forgotten.keys))
-    }
-
     private func status(_ request: Request) throws(Problem) -> Response {
         try request.query.allow()
-        let (round, members) = (observer.latestRound, roster.soFar)
-        let found: ObserverDiagnosis = diagnosis(of: round, members)
+        let round: ClusterObserver.Round? = observer.latestRound
+        let found: ObserverDiagnosis = ObserverDiagnosis(round, roster, history)
+        let members: RosterSnapshot = found.members
         let body = StatusBody(
             at: now,
             node: StatusBody.Node(
@@ -136,7 +130,7 @@ package struct ObserverRoutes: Sendable {
     private func doctor(_ request: Request) throws(Problem) -> Response {
         _ = try DoctorQuery(request)
         let round: ClusterObserver.Round? = observer.latestRound
-        let found: ObserverDiagnosis = diagnosis(of: round, roster.soFar)
+        let found: ObserverDiagnosis = ObserverDiagnosis(round, roster, history)
         let body = DoctorBody(
             at: now,
             asked: round?.report.asked ?? 0,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Reactor
+import TextForms
 import Wire
 
 /// Something that is a finding only if a second look shows it too, because news takes time.
@@ -16,6 +17,8 @@ struct Disagreement: Sendable {
         case address(MemberName)
         /// `holders` have the newest entry of the instance.
         case instance(SeenInstance.Key)
+        /// `holders` have the newest entry of the partition or the owner.
+        case partition(PartitionEntry.Key)
         /// `holders` have an instance with a fresh heartbeat that belongs to no member.
         case foreign(SeenInstance.Key)
         /// `holders` have the latest version of the silence.
@@ -86,6 +89,14 @@ extension ClusterSurvey {
                 asked = ringEntries.witnesses(of: key)
             }
             compare(.instance(key), holders, asked)
+        }
+        for (key, variants) in partitionEntries.variants {
+            guard let newest = variants.max(by: { $1.value.isNewer(than: $0.value) }),
+                let all = keepers[key.ring]
+            else { continue }
+            let asked: WitnessSet =
+                newest.value.isDeleted ? partitionEntries.witnesses(of: key) : all
+            compare(.partition(key), newest.witnesses, asked)
         }
         let now = latest
         for (id, variants) in silenceVersions.variants {
@@ -171,7 +182,9 @@ package struct RingMembers {
 
     /// The member with the instance's name or at its IP address, which may be dead.
     package func member(of instance: RingInstance) -> ListedMember? {
-        let host = GivenAddress(instance.address, defaultPort: 1)?.host
+        // The port says nothing: Loki registers its distributors with the port 0.
+        let written: String = HostPort(typed: instance.address[...]).host
+        let host: String? = GivenAddress(written, defaultPort: 1)?.host
         let (named, there) = (byName[instance.id], host.flatMap { byHost[$0] })
         return named?.isLiving == true ? named : there ?? named
     }
@@ -179,7 +192,7 @@ package struct RingMembers {
     /// Whether any instance belongs to a member; otherwise the guess does not work in this cluster.
     var isTelling: Bool { instances.contains { member(of: $0.instance) != nil } }
 
-    /// The instances that send heartbeats and belong to no member.
+    /// The instances whose heartbeat is within the timeout, and that belong to no member.
     var foreign: [SeenInstance] {
         isTelling ? instances.filter { !$0.isStale && member(of: $0.instance) == nil } : []
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import Reactor
 import Wire
@@ -56,7 +57,6 @@ struct MemberFindings {
         return [
             FindingBody(
                 .split,
-                "error",
                 "The members form \(groups.count) clusters that have no living member in common.",
                 advice: "If they should be one cluster, check the addresses that they join, and "
                     + "the network between them.",
@@ -72,8 +72,8 @@ struct MemberFindings {
             let others = survey.answered.subtracting(alive)
             return FindingBody(
                 .wrongAddress,
-                others.isEmpty ? "warning" : "error",
-                of: name,
+                as: others.isEmpty ? .warning : .error,
+                of: name.text,
                 "\(name) answers at \(address), but advertises \(advertised), which this machine "
                     + "does not reach.",
                 advice: "Set the advertised address of \(name) to one that all members reach.",
@@ -90,8 +90,8 @@ struct MemberFindings {
         firstFindings(of: unreached.sorted { $0.key < $1.key }) { name, address in
             FindingBody(
                 .unreachable,
-                "error",
-                of: name,
+                as: .error,
+                of: name.text,
                 "Neither this machine nor other members reach \(name) at \(address).",
                 advice: "Check that \(name) runs, and that \(address) is its address.",
                 evidence: [
@@ -107,8 +107,7 @@ struct MemberFindings {
         return firstFindings(of: dead.map(\.member)) { member in
             FindingBody(
                 .memberFailed,
-                "warning",
-                of: member.name,
+                of: member.name.text,
                 "\(member.name) has failed: it stopped answering, and did not leave.",
                 advice: "Start it again, or remove it from the cluster if it is gone for good.",
                 evidence: ["It is dead for \(survey.names(of: doubters(of: member.name)))."]
@@ -122,8 +121,7 @@ struct MemberFindings {
             let addresses = Set(living.compactMap(\.value.address))
             return FindingBody(
                 .nameClaimed,
-                "error",
-                of: name,
+                of: name.text,
                 "Members list \(name) at \(addresses.count) addresses.",
                 advice: "Give each member a name of its own.",
                 evidence: addresses.sorted { ($0.bits, $0.port) < ($1.bits, $1.port) }.prefix(20)
@@ -142,8 +140,7 @@ struct MemberFindings {
         return firstFindings(of: groups) { names, sides in
             FindingBody(
                 .viewsDiffer,
-                "warning",
-                of: names.count == 1 ? MemberName(names[0]) : nil,
+                of: names.count == 1 ? names[0] : nil,
                 "\(listed(names)) \(names.count == 1 ? "is" : "are") alive for some members, but "
                     + "dead or unknown for \(survey.names(of: sides.others)).",
                 advice: "Check the network between them, and whether a member refuses the others.",
@@ -156,8 +153,7 @@ struct MemberFindings {
         firstFindings(of: disputed(Disagreement.Subject.suspect)) { name, sides in
             FindingBody(
                 .memberSuspect,
-                "warning",
-                of: name,
+                of: name.text,
                 "\(name) does not answer the probes of other members.",
                 advice: "Check the load and the network of \(name).",
                 evidence: ["It is suspect for \(survey.names(of: sides.holders)), in two looks."]
@@ -193,8 +189,8 @@ struct PacketFindings {
                 .filter { $0 != look.address }.map(name(at:))
             return FindingBody(
                 .udpBlocked,
-                relays.isEmpty ? "warning" : "error",
-                of: look.name,
+                as: relays.isEmpty ? .warning : .error,
+                of: look.name?.text,
                 "\(name(at: look.address)) answers over TCP, but not over UDP.",
                 advice: "Open UDP port \(look.address.port) of \(look.address.host), in both "
                     + "directions. Without it, the member gets news late.",
@@ -209,7 +205,6 @@ struct PacketFindings {
         return firstFindings(of: broken.filter(explained.isDisjoint)) { pair in
             FindingBody(
                 .linkBroken,
-                "warning",
                 "\(listed(pair.map(name(at:)))) do not reach each other over UDP.",
                 advice: "Check the firewall between \(listed(pair.map(\.description))), in both "
                     + "directions.",

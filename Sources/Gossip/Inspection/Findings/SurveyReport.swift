@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 package import GatewayAPI
 package import Reactor
 import Wire
@@ -44,12 +45,14 @@ package struct SurveyReport: Equatable, Sendable {
             let views = counted(silent.count, "view is", "views are")
             unchecked.insert("\(views) missing or incomplete.", at: 0)
         }
-        let all =
+        var facts: ClusterFacts = ClusterFacts(from: .outside)
+        facts.gaps = unchecked
+        facts.rings = .known(RingFacts(survey, earlier: earlier, confirmation))
+        facts.measured =
             MemberFindings(survey, confirmation.confirmed).all + PacketFindings(survey).all
             + StateFindings(survey, confirmation.confirmed).all
-        findings = ["error", "warning", "note"].flatMap { severity in
-            all.filter { $0.severity == severity }
-        }
+        let assessment: Assessment = Assessment(facts)
+        (findings, unchecked) = (assessment.findings, assessment.unchecked)
     }
 
     private static func silent(in survey: ClusterSurvey) -> [DoctorBody.Silent] {
@@ -109,67 +112,6 @@ package struct SurveyReport: Equatable, Sendable {
         }
         return gaps
     }
-}
-
-/// The kinds of findings that views show; `docs/inspect.md` has a row for each.
-package enum SurveyCode: String, CaseIterable, Sendable {
-    case split
-    case viewsDiffer = "views-differ"
-    case nameClaimed = "name-claimed"
-    case wrongAddress = "wrong-address"
-    case unreachable
-    case memberSuspect = "member-suspect"
-    case memberFailed = "member-failed"
-    case udpBlocked = "udp-blocked"
-    case linkBroken = "link-broken"
-    case silencesDiffer = "silences-differ"
-    case ringsDiffer = "rings-differ"
-    case instanceLost = "instance-lost"
-    case heartbeatOld = "heartbeat-old"
-    case foreignInstances = "foreign-instances"
-}
-
-extension FindingBody {
-    init(
-        _ code: SurveyCode,
-        _ severity: String,
-        of member: MemberName? = nil,
-        _ summary: String,
-        advice: String,
-        evidence: [String] = []
-    ) {
-        self.init(
-            code: code.rawValue,
-            severity: severity,
-            member: member?.text,
-            summary: summary,
-            advice: advice,
-            evidence: evidence
-        )
-    }
-}
-
-/// Makes findings of the first twenty causes, and counts the rest in the last of them.
-func firstFindings<Cause>(of causes: [Cause], _ finding: (Cause) -> FindingBody) -> [FindingBody] {
-    var findings = causes.prefix(20).map(finding)
-    if causes.count > findings.count {
-        findings[findings.count - 1].evidence
-            .append("\(causes.count - findings.count) more findings of this kind are not shown.")
-    }
-    return findings
-}
-
-/// A number with its noun: `1 silence`, `2 silences`.
-func counted(_ count: Int, _ one: String, _ many: String) -> String {
-    "\(count) \(count == 1 ? one : many)"
-}
-
-/// The first names of a list, as part of a sentence: `a, b, c, d, e and 7 more`.
-func listed(_ names: [String]) -> String {
-    let names = names.sorted()
-    guard let last = names.last, names.count > 1 else { return names.first ?? "" }
-    guard names.count > 6 else { return names.dropLast().joined(separator: ", ") + " and " + last }
-    return names.prefix(5).joined(separator: ", ") + " and \(names.count - 5) more"
 }
 
 extension ClusterSurvey {

@@ -3,7 +3,7 @@
 package import Reactor
 import TextForms
 
-/// A gossip address as a user gives it: `host` or `host:port`.
+/// A gossip address as a user gives it: `host` or `host:port`, also behind dskit's `dns+`.
 package struct GivenAddress: Hashable, Sendable {
     /// A name, or an IP address without brackets.
     package let host: String
@@ -11,13 +11,19 @@ package struct GivenAddress: Hashable, Sendable {
 
     /// `nil` if the text has no host, or a port that is not a number from 1 to 65535.
     package init?(_ text: String, defaultPort: UInt16) {
-        let parts = HostPort(typed: text[...])
+        let parts = HostPort(typed: text.dropFirst(text.hasPrefix("dns+") ? 4 : 0))
         let isBracketed = parts.host.hasPrefix("[") && parts.host.hasSuffix("]")
         host = isBracketed ? String(parts.host.dropFirst().dropLast()) : parts.host
         guard let port = parts.port.map(HostPort.portNumber) ?? defaultPort, port != 0,
             SocketAddress(literal: host, port: port) != nil || HostName.isValid(host)
         else { return nil }
         self.port = port
+    }
+
+    /// Words to follow "is not valid" if dskit's other prefixes are the reason; otherwise empty.
+    package static func remark(on text: String) -> String {
+        let prefix: String? = ["dnssrv+", "dnssrvnoa+"].first(where: text.hasPrefix)
+        return prefix.map { " (\($0) needs SRV records, which are not looked up)" } ?? ""
     }
 
     /// Every address of the host; blocks the thread while a name is looked up.

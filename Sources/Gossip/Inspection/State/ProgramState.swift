@@ -17,6 +17,8 @@ package struct ProgramState: Equatable, Sendable {
     package var parts: [StatePart] = []
     /// The instances of all of dskit's rings.
     package var instances: [RingInstance] = []
+    /// The partitions and owners of all partition rings.
+    package var partitions: [PartitionEntry] = []
     package var silences: [Silence] = []
     /// Serf's members that have neither left nor are alive or suspect in the table.
     package var failed: [MemberName] = []

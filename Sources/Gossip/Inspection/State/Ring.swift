@@ -18,6 +18,8 @@ package struct RingInstance: Equatable, Sendable {
     package var state: String = "ACTIVE"
     package var zone: String = ""
     package var tokens: [UInt32] = []
+    /// dskit's mark beside the state, or Cortex's state.
+    package var isReadOnly: Bool = false
 
     package var hasLeft: Bool { state == "LEFT" }
 
@@ -42,9 +44,11 @@ package struct RingInstance: Equatable, Sendable {
                 tokens.append(UInt32(truncatingIfNeeded: token))
             case (6, .bytes(let packed)): try readTokens(packed, &limits)
             case (7, .bytes(let text)): zone = try text.identifier()
+            case (11, .number(let mark)): isReadOnly = mark != 0
             default: break
             }
         }
+        if state == "READONLY" { isReadOnly = true }
     }
 
     private mutating func readTokens(
@@ -117,7 +121,15 @@ extension ProgramState {
         guard part.codec == "ringDesc" || part.codec == "partitionRingDesc" else { return [:] }
         let unfolded = try limits.unfold(value)
         return try unfolded.span.bytes.withUnsafeBytes { (bytes) throws(StateError) in
-            guard part.codec == "ringDesc" else { return try Self.partitions(bytes, &limits) }
+            guard part.codec == "ringDesc" else {
+                let entries: [PartitionEntry] = try PartitionEntry.all(
+                    in: bytes,
+                    of: part.key,
+                    &limits
+                )
+                partitions += entries
+                return PartitionEntry.counts(of: entries)
+            }
             var (reader, ring) = (ProtobufReader(bytes), [RingInstance]())
             while let field = try reader.field() {
                 guard case (1, .bytes(let entry)) = field else { continue }
@@ -127,27 +139,5 @@ extension ProgramState {
             instances += ring
             return ["instances": ring.count { !$0.hasLeft }]
         }
-    }
-
-    /// Counts the partitions of a partition ring by their states, and its owners.
-    private static func partitions(
-        _ ring: UnsafeRawBufferPointer,
-        _ limits: inout StateLimits
-    ) throws(StateError) -> [String: Int] {
-        let states: [Int64: String] = [1: "pending", 2: "active", 3: "inactive"]
-        var (reader, counts) = (ProtobufReader(ring), ["partitions": 0, "owners": 0])
-        while let field = try reader.field() {
-            guard case (let number, .bytes(let entry)) = field, number == 1 || number == 2
-            else { continue }
-            try limits.countRecord()
-            let state = try entry.bytes(ofField: 2).number(ofField: 2)
-            if number == 1, let name = states[state] {
-                counts["partitions", default: 0] += 1
-                counts[name, default: 0] += 1
-            } else if number == 2, state == 1 {
-                counts["owners", default: 0] += 1
-            }
-        }
-        return counts
     }
 }

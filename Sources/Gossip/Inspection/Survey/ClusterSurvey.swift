@@ -39,6 +39,7 @@ package struct ClusterSurvey: Sendable {
     private(set) var tables: Opinions<MemberName, ListedMember> = Opinions()
     private(set) var stateParts: Opinions<String, StatePart> = Opinions()
     private(set) var ringEntries: Opinions<SeenInstance.Key, SeenInstance> = Opinions()
+    private(set) var partitionEntries: Opinions<PartitionEntry.Key, PartitionEntry> = Opinions()
     private(set) var silenceVersions: Opinions<String, Silence> = Opinions()
     /// Serf's recent events, as the member that answered last has them.
     package private(set) var events: [RecentEvent] = []
@@ -60,7 +61,9 @@ package struct ClusterSurvey: Sendable {
     ) {
         let ping = look(at: address)?.ping ?? .notWanted
         let witness = emptiedSlot(for: address)
-        let bytes = tables.bytes + stateParts.bytes + ringEntries.bytes + silenceVersions.bytes
+        let bytes =
+            tables.bytes + stateParts.bytes + ringEntries.bytes + silenceVersions.bytes
+            + partitionEntries.bytes
         switch result {
         case .failure(let failure): slots[witness] = Look(address: address, failure: failure)
         case .success where bytes > Self.memoryLimit:
@@ -111,6 +114,7 @@ package struct ClusterSurvey: Sendable {
         tables.remove(witness)
         stateParts.remove(witness)
         ringEntries.remove(witness)
+        partitionEntries.remove(witness)
         silenceVersions.remove(witness)
         return witness
     }
@@ -135,6 +139,9 @@ package struct ClusterSurvey: Sendable {
         for part in view.state.parts { stateParts.add(part, about: part.key, by: witness) }
         for silence in view.state.silences {
             silenceVersions.add(silence, about: silence.id, by: witness)
+        }
+        for entry in view.state.partitions {
+            partitionEntries.add(entry, about: entry.key, by: witness)
         }
         for instance in view.state.instances {
             let age = max(0, view.at - instance.heartbeat)

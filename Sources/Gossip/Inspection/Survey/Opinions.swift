@@ -164,6 +164,17 @@ extension Silence: Opinion {
     }
 }
 
+extension PartitionEntry: Opinion {
+    func agrees(with other: Self) -> Bool { state == other.state && partition == other.partition }
+
+    /// Orders as dskit merges: the later change wins, and then a deletion.
+    func isNewer(than other: Self) -> Bool {
+        (changed, isDeleted ? 1 : 0) > (other.changed, other.isDeleted ? 1 : 0)
+    }
+
+    var weight: Int { owner?.utf8.count ?? 0 }
+}
+
 /// An instance of a ring, as one look has found it.
 package struct SeenInstance: Opinion {
     struct Key: Hashable, Sendable {
@@ -181,6 +192,7 @@ package struct SeenInstance: Opinion {
         isStale == other.isStale && instance.state == other.instance.state
             && instance.address == other.instance.address && instance.zone == other.instance.zone
             && instance.tokens == other.instance.tokens
+            && instance.isReadOnly == other.instance.isReadOnly
     }
 
     func isNewer(than other: Self) -> Bool {

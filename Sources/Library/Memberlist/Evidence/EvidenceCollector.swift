@@ -12,6 +12,7 @@ final class EvidenceCollector {
     private unowned let node: NodeLoop
     /// Members that do not answer, and what packets say of them.
     private(set) var silence = SilentMembers()
+    private(set) var mismatched: MismatchedHosts = MismatchedHosts()
     private var unreadable = UnreadablePackets()
     private var mergePeer: MergePeer?
 
@@ -119,13 +120,14 @@ final class EvidenceCollector {
     /// A restarted member with another key knows no member to send packets to. It only dials its
     /// join list, from ports that say nothing, and answers pings over streams.
     func noteUnreadable(_ error: StreamError, from source: Endpoint) {
-        guard silence.isWatching else { return }
         let contact: MissedProbe.Contact
         switch error {
         case .labelMismatch: contact = .otherLabel
         case .encrypted, .unencrypted, .encryption: contact = .otherKey
         default: return
         }
+        mismatched.note(source, isLabel: contact == .otherLabel, at: node.loop.now)
+        guard silence.isWatching else { return }
         if let name = silence.name(at: source) { return hear(contact, of: name) }
         guard let name = silence.name(atAddress: source.address),
             silence[name]?.contact != contact, !hasLivingMember(source.address)

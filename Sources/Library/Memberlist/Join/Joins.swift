@@ -15,6 +15,7 @@ final class Joins {
         let attempt: JoinAttempt
         /// The address, as the list has it.
         let address: String
+        let endpoint: Endpoint
         /// Whether the answer came from this node itself.
         var leadsBack = false
     }
@@ -38,11 +39,18 @@ final class Joins {
     private var dials: [StreamID: Dial] = [:]
     /// Whether a join in the background is under way, or waits to be tried again.
     private var isJoining = false
+    private var record: JoinListRecord
 
     init(_ node: NodeLoop, resolver: Resolver) {
         self.node = node
         self.resolver = resolver
         formerMembers = node.delegate?.formerMembers ?? []
+        record = JoinListRecord(node.settings.join)
+    }
+
+    /// The reason for each `ip:port` of the join list that has never answered.
+    var unanswered: [String: String] {
+        record.unanswered.reduce(into: [:]) { $0[node.zones.text(of: $1.key)] = $1.value }
     }
 
     /// Joins through the join list and the former members, in the background.
@@ -117,10 +125,13 @@ final class Joins {
         guard let attempt = lookups.removeValue(forKey: lookup) else { return }
         switch result {
         case .failure(let error):
+            if error.isUnknownName { record.keep([], of: text) }
             attempt.fail(text, error.sentence, error.isUnknownName ? .vacant : .unknown)
         case .success(let found) where found.isEmpty:
+            record.keep([], of: text)
             attempt.fail(text, "it has no address", .vacant)
         case .success(let found):
+            record.keep(Set(found.map { Endpoint($0) }), of: text)
             for address in found { dial(address, named: text, for: attempt) }
         }
         attempt.finishStep()
@@ -129,6 +140,7 @@ final class Joins {
 
     private func dial(_ address: SocketAddress, named text: String, for attempt: JoinAttempt) {
         guard !isOwn(address, for: attempt) else {
+            record.note(.answered, at: Endpoint(address), of: text)
             return attempt.fail(text, Self.isThisNode, .thisNode)
         }
         node.zones.given(address)
@@ -138,11 +150,15 @@ final class Joins {
             let sentence = "a link-local address needs its interface: write fe80::1%eth0"
             return attempt.fail(text, sentence)
         }
+        if attempt.excluded.contains(Endpoint(address)) {
+            record.note(.answered, at: Endpoint(address), of: text)
+        }
         guard attempt.allowsDial(to: Endpoint(address)) else { return }
         let outputs = node.participant.join(Endpoint(address), at: node.loop.now)
         for case .openStream(let stream, _, _) in outputs {
             attempt.beginStep()
-            dials[stream] = Dial(attempt: attempt, address: text)
+            dials[stream] = Dial(attempt: attempt, address: text, endpoint: Endpoint(address))
+            record.dialled(Endpoint(address), of: text)
         }
         node.run(outputs)
     }
@@ -177,6 +193,7 @@ final class Joins {
     ) {
         guard let dial = dials.removeValue(forKey: stream) else { return }
         let (attempt, address) = (dial.attempt, dial.address)
+        var contact: JoinListRecord.Contact = .answered
         switch result {
         case .success where dial.leadsBack: attempt.fail(address, Self.isThisNode, .thisNode)
         case .success:
@@ -186,7 +203,11 @@ final class Joins {
             let parts: [String?] = [failure.sentence, node.delegate == nil ? nil : advice]
             let reason: String = parts.compactMap { $0 }.joined(separator: "; ")
             attempt.fail(address, reason, JoinObstacle(failure))
+            contact =
+                JoinObstacle(failure) == .vacant
+                ? .vacant : .unanswered(String(failure.sentence.prefix(200)))
         }
+        record.note(contact, at: dial.endpoint, of: address)
         attempt.finishStep()
     }
 

@@ -131,7 +131,8 @@ final class JoinAttempt {
     /// Lookups and dials that have not ended.
     private var unfinished = 0
     private var dialsLeft: Int
-    private let excluded: Set<Endpoint>
+    /// The addresses of living members, which are not dialled.
+    let excluded: Set<Endpoint>
     private var completion: ((JoinAttempt) -> Void)?
 
     /// - Parameters:

@@ -46,6 +46,9 @@ public struct NodeReport: Sendable {
     package var links: [String: LinkRecord] = [:]
     /// How long a probe waits for a direct answer.
     package var probeTimeout: Duration = .milliseconds(500)
+    /// The reason for each `ip:port` of the join list that has never answered.
+    package var unansweredJoins: [String: String] = [:]
+    package var mismatchedHosts: [MismatchedHost] = []
 }
 
 extension NodeLoop {
@@ -65,7 +68,9 @@ extension NodeLoop {
             counters: Self.sorted(readings.counters),
             queues: Self.sorted(readings.gauges),
             links: links.current,
-            probeTimeout: participant.settings.probeTimeout
+            probeTimeout: participant.settings.probeTimeout,
+            unansweredJoins: joins.unanswered,
+            mismatchedHosts: evidence.mismatched.current(at: loop.now, zones)
         )
     }
 

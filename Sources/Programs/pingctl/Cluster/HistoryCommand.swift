@@ -16,6 +16,7 @@ struct HistoryCommand: NodeCommand {
 
             EXAMPLES
               pingctl history --since 1h
+              pingctl history --since 12h --findings
               pingctl history --member web3 --evidence
               pingctl history --type member-dead --since 7d
               pingctl history --since 2026-11-22T22:00:00Z -o ndjson
@@ -67,6 +68,9 @@ struct HistoryCommand: NodeCommand {
     )
     var showsEvidence = false
 
+    @Flag(help: "Also show when errors and warnings of pingctl status began and ended.")
+    var findings: Bool = false
+
     @OptionGroup(title: "Output")
     var output: OutputOptions
 
@@ -81,6 +85,7 @@ struct HistoryCommand: NodeCommand {
         let query = QueryText([
             "member": member, "since": since.map(Self.inOneUnit),
             "types": type.isEmpty ? nil : type.joined(separator: ","),
+            "findings": findings ? "true" : nil,
             "limit": (limit ?? (since == nil ? nil : Self.greatestLimit)).map { "\($0)" },
         ])
         let answer = try node.askRecent("/history" + query.text, for: HistoryBody.self)

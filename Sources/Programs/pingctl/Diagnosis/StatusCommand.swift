@@ -73,6 +73,9 @@ struct StatusCommand: TableCommand {
                 + "\(counts.left) left",
             behind: "members  "
         )
+        if status.ok, !node.address.isEmpty, counts.alive > 1 {
+            report.add("this node's view; pingctl doctor asks all members", behind: "scope    ")
+        }
         for finding in status.findings { report.add(finding, showsEvidence: false) }
         report.add(unchecked: status.unchecked ?? [])
         return report.text

@@ -66,7 +66,10 @@ struct InspectCommand: GatewayCommand {
 
     func validate() throws {
         for text in addresses where GivenAddress(text, defaultPort: 1) == nil {
-            throw ValidationError("\"\(text)\" is not a gossip address; write HOST or HOST:PORT")
+            throw ValidationError(
+                "\"\(text)\" is not a gossip address\(GivenAddress.remark(on: text)); "
+                    + "write HOST or HOST:PORT"
+            )
         }
     }
 

@@ -4,6 +4,7 @@ import GatewayAPI
 import Inspection
 import JSONText
 import Reactor
+import ServiceRouting
 import Wire
 
 /// All that `pingctl inspect` has found out; it has every field of the doctor's answer.
@@ -44,6 +45,7 @@ struct InspectionBody: APIBody {
         var id: String
         var address: String
         var state: String
+        var readOnly: Bool
         var zone: String
         var heartbeat: String
         var heartbeatAgeSeconds: Int64
@@ -117,6 +119,9 @@ struct InspectionBody: APIBody {
             left: count(.left)
         )
         members = all.map(Member.init)
+        if members?.contains(where: { $0.tags?[ServiceTag.name] != nil }) == true {
+            unseen.append("The health of pingd's services; pingctl status shows it.")
+        }
         state = survey.parts.map {
             Part(
                 key: $0.key,
@@ -159,6 +164,7 @@ struct InspectionBody: APIBody {
                     id: instance.id,
                     address: instance.address,
                     state: instance.state,
+                    readOnly: instance.isReadOnly,
                     zone: instance.zone,
                     heartbeat: Timestamp.rfc3339(unixMilliseconds: instance.heartbeat),
                     heartbeatAgeSeconds: seen.age / 1_000,

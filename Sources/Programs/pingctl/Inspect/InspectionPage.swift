@@ -96,9 +96,11 @@ struct InspectionPage {
             body.instances?.map { instance in
                 let hundredths = Int((instance.sharePercent * 100).rounded())
                 let age = ElapsedTime.text(seconds: Double(instance.heartbeatAgeSeconds))
+                let mark: String =
+                    instance.readOnly && instance.state != "READONLY" ? ",READONLY" : ""
                 return [
                     Table.Cell(instance.ring), Table.Cell(instance.id),
-                    Table.Cell(instance.address), Table.Cell(instance.state),
+                    Table.Cell(instance.address), Table.Cell(instance.state + mark),
                     Table.Cell(instance.zone),
                     Table.Cell(age, colour: instance.healthy ? nil : .red), "\(instance.tokens)",
                     "\(hundredths / 100).\(hundredths / 10 % 10)\(hundredths % 10)%",

@@ -83,7 +83,11 @@ extension Configuration {
         let port: UInt16 = observing.kind?.defaultPort ?? ClusterKind.usualPort
         let addresses = try observing.addresses.map { text throws(StartFailure) in
             guard let address = GivenAddress(text, defaultPort: port) else {
-                throw refusal("observe", "\(text.quoted) is not valid; write HOST or HOST:PORT")
+                throw refusal(
+                    "observe",
+                    "\(text.quoted) is not valid\(GivenAddress.remark(on: text)); "
+                        + "write HOST or HOST:PORT"
+                )
             }
             return address
         }

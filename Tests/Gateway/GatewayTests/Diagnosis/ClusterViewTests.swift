@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import JSONText
 import LinkDiagnosis
@@ -81,7 +82,7 @@ import Testing
             diagnosis: Diagnosis(.wrongAddress, of: "db-1", at: "[::1]:7946"),
             evidence: ["One.", "Two."]
         )
-        let finding = FindingBody(.deadLetters, .warning, "A.", advice: "B.", evidence: ["C."])
+        let finding = FindingBody(.deadLetters, "A.", advice: "B.", evidence: ["C."])
         let view = ClusterView(
             version: "1.2.3",
             clock: Self.now,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import Foundation
 import TestSupport
 import Testing
@@ -12,7 +13,7 @@ import Testing
         let page = try DescriptionTests.text("docs/findings.md")
         let sections = page.components(separatedBy: "\n### ").dropFirst()
         let codes = sections.map { $0.prefix { $0 != "\n" }.trimmingCharacters(in: ["`"]) }
-        #expect(codes.sorted() == FindingCode.everyCode.sorted())
+        #expect(codes.sorted() == FindingCode.codes(from: .inside).sorted())
         for section in sections {
             #expect(section.contains("\n- **Do**: "), "\(section.prefix(40))")
         }

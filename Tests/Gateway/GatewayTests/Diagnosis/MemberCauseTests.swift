@@ -54,6 +54,8 @@ import Testing
         ([missed(.stranger, .otherKey)], .otherKey),
         ([.nameClaimed(from: "10.0.0.8:7946")], .nameClaimed),
         ([missed(.noRoute, .heardFrom("10.0.0.9:7946"))], .wrongAddress),
+        // An answer at the address outranks the source of packets.
+        ([missed(.answered, .heardFrom("10.0.0.7:1024"))], .udpBlocked),
         // Nothing answers.
         ([missed(.timedOut)], .unreachable),
         ([missed(.noRoute)], .unreachable),
@@ -131,6 +133,12 @@ import Testing
             at: "10.0.0.7:7946"
         )
         #expect(try #require(claimed).reason.contains("10.0.0.8:7946"))
+    }
+
+    @Test(arguments: [missed(.timedOut, .heardFrom("10.0.0.7:1024")), missed(.stranger)])
+    func `another address is advised only if one is known`(fact: Fact) {
+        let found = Diagnosis(Self.observations([fact]), of: "db-1", at: "10.0.0.7:7946")
+        #expect(found?.cause == .wrongAddress && found?.advice.contains("--advertise") == false)
     }
 
     @Test func `who is to be renamed is said when the members were asked`() throws {

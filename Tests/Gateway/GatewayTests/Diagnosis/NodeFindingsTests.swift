@@ -137,6 +137,28 @@ import Testing
         #expect(codes == [])
     }
 
+    @Test func `descriptors are an error only when they have run out`() {
+        for (open, severity) in [(UInt64(900), "warning"), (1_024, "error")] {
+            var node = NodeFigures(name: "web1")
+            (node.openDescriptors, node.maximumDescriptors) = (open, 1_024)
+            #expect(NodeFindings.of(node).map(\.severity) == [severity])
+        }
+    }
+
+    @Test func `failed messages are only a note once they have stopped failing`() {
+        let recent = RecentCounts()
+        recent.add([:], at: .origin)
+        recent.add(["copies-lane-timed-out": 20], at: .origin + .seconds(120))
+        for (failed, severity) in [(UInt64(21), "warning"), (20, "note")] {
+            var node = NodeFigures(name: "web1")
+            node.growth = recent.growth(
+                to: ["copies-lane-timed-out": failed],
+                at: .origin + .seconds(240)
+            )
+            #expect(NodeFindings.of(node).map(\.severity) == [severity])
+        }
+    }
+
     @Test func `a node that has not joined says why, for each address`() {
         var figures = NodeFigures(name: "web1")
         figures.uptime = .seconds(3)

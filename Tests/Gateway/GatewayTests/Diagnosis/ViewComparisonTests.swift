@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import LinkDiagnosis
 import Memberlist
@@ -63,7 +64,7 @@ import Testing
     private static func findings(_ witnesses: Witness...) -> [FindingBody] {
         let findings = compare(witnesses)
         for finding in findings {
-            #expect(FindingCode.everyCode.contains(finding.code))
+            #expect(FindingCode.codes(from: .inside).contains(finding.code))
             #expect(finding.summary.hasSuffix("."), "\(finding.summary)")
             #expect(finding.advice.hasSuffix("."), "\(finding.advice)")
             #expect(finding.evidence.allSatisfy { $0.hasSuffix(".") }, "\(finding.evidence)")
@@ -74,6 +75,19 @@ import Testing
     /// `code member`, for each finding.
     private static func found(_ witnesses: Witness...) -> [String] {
         compare(witnesses).map { "\($0.code) \($0.member ?? "-")" }
+    }
+
+    @Test func `the notes of many members do not hide the warning of one`() {
+        let witnesses = (1...8).map { number in
+            let finding = FindingBody(
+                .messagesFailing,
+                as: number < 8 ? .note : .warning,
+                "",
+                advice: ""
+            )
+            return Self.witness("web\(number)", findings: [finding])
+        }
+        #expect(Self.compare(witnesses).filter { !$0.isNote }.map(\.member) == ["web8"])
     }
 
     @Test func `members that agree that all is well give no finding`() {
@@ -126,7 +140,6 @@ import Testing
     @Test func `what a member says of itself is told under its name, and nonsense is not`() {
         let finding = FindingBody(
             .journalFailing,
-            .error,
             of: "somebody else",
             "The disk is full.",
             advice: "Free it."

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+
+/// What `status`, `doctor`, `inspect` or the observer has collected, for an `Assessment`.
+package struct ClusterFacts: Sendable {
+    /// The members, former ones included.
+    package var members: Collected<[MemberFacts]> = .notAsked
+    package var services: Collected<[ServiceFacts]> = .notAsked
+    package var rings: Collected<RingFacts> = .notAsked
+    /// The reason for each `ip:port` of the node's join list that has never answered.
+    package var unansweredJoins: Collected<[String: String]> = .notAsked
+    /// The refused returns that each member has seen, by that member's name.
+    package var refusedReturns: Collected<[String: RefusedReturns]> = .notAsked
+    /// The results of the rules that stay beside their measurements: links, views and nodes.
+    package var measured: [FindingBody] = []
+    /// What those rules could not judge, a sentence each.
+    package var gaps: [String] = []
+    let viewpoint: FindingCode.Viewpoint
+
+    package init(from viewpoint: FindingCode.Viewpoint) { self.viewpoint = viewpoint }
+}
+
+/// One part of the facts.
+package enum Collected<Value: Sendable>: Sendable {
+    case known(Value)
+    /// The part is missing, so the verdict cannot be `well`. The reason is a sentence.
+    case unknown(String)
+    /// The part is outside the command's subject.
+    case notAsked
+}
+
+/// A member in the list of the node or the observer that is asked.
+package struct MemberFacts: Sendable {
+    package enum State: Sendable {
+        case alive, suspect, dead, left
+    }
+
+    let name: String
+    /// The gossip address: `ip:port`.
+    let address: String
+    let state: State
+    /// When the state began, in milliseconds since 1970.
+    let since: Int64
+
+    package init(_ name: String, at address: String, _ state: State, since: Int64) {
+        (self.name, self.address, self.state, self.since) = (name, address, state, since)
+    }
+}
+
+/// The members that have left, and whose machines have since sent streams that cannot be read.
+package struct RefusedReturns: Equatable, Sendable {
+    /// Names of each kind that a node reports.
+    package static let limit: Int = 64
+
+    package var otherKey: [String]
+    package var otherLabel: [String]
+
+    package init(otherKey: [String] = [], otherLabel: [String] = []) {
+        (self.otherKey, self.otherLabel) = (otherKey, otherLabel)
+    }
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The catalogue: every kind of finding of `status`, `doctor`, `inspect` and the observer.
+///
+/// The raw value is the code. `docs/findings.md` explains the codes that are found from inside, and
+/// `docs/inspect.md` those from outside.
+package enum FindingCode: String, CaseIterable, Sendable {
+    // MARK: Members and links
+
+    case processEnded = "process-ended"
+    case unresponsive
+    case udpBlocked = "udp-blocked"
+    case tcpBlocked = "tcp-blocked"
+    case oneWay = "one-way"
+    case unreachable
+    case lossyLink = "lossy-link"
+    case slowLink = "slow-link"
+    case mtuBlackHole = "mtu-black-hole"
+    case flapping
+    case crashLoop = "crash-loop"
+    case messagesStuck = "messages-stuck"
+    case otherKey = "other-key"
+    case otherLabel = "other-label"
+    case nameClaimed = "name-claimed"
+    case wrongAddress = "wrong-address"
+    case reportedByOthers = "reported-by-others"
+    case notReturned = "not-returned"
+    case unexplained
+    case isolated
+    case incompatibleVersions = "incompatible-versions"
+    case detour
+    case noRoute = "no-route"
+    case memberSuspect = "member-suspect"
+    case memberFailed = "member-failed"
+    case linkBroken = "link-broken"
+
+    // MARK: Services
+
+    case serviceDown = "service-down"
+    case instanceFailing = "instance-failing"
+
+    // MARK: One node
+
+    case notJoined = "not-joined"
+    case selfImpaired = "self-impaired"
+    case addressLost = "address-lost"
+    case nameDelaysAlerts = "name-delays-alerts"
+    case journalFailing = "journal-failing"
+    case consumerBehind = "consumer-behind"
+    case messagesLost = "messages-lost"
+    case messagesUnread = "messages-unread"
+    case inboxFull = "inbox-full"
+    case outboxBlocked = "outbox-blocked"
+    case messagesExpired = "messages-expired"
+    case outboxFilling = "outbox-filling"
+    case deadLetters = "dead-letters"
+    case messagesWaiting = "messages-waiting"
+    case messagesFailing = "messages-failing"
+    case descriptorsLow = "descriptors-low"
+    case connectionsRefused = "connections-refused"
+    case certificateExpires = "certificate-expires"
+    case packetsLost = "packets-lost"
+    case packetsDropped = "packets-dropped"
+    case foreignPackets = "foreign-packets"
+
+    // MARK: Several views
+
+    case split
+    case viewsDiffer = "views-differ"
+    case partialView = "partial-view"
+    case clockOff = "clock-off"
+    case versionsDiffer = "versions-differ"
+
+    // MARK: Other programs' states
+
+    case silencesDiffer = "silences-differ"
+    case ringsDiffer = "rings-differ"
+    case instanceLost = "instance-lost"
+    case heartbeatOld = "heartbeat-old"
+    case foreignInstances = "foreign-instances"
+    case instanceWithoutMember = "instance-without-member"
+    case instancesNotActive = "instances-not-active"
+    case partitionsUnavailable = "partitions-unavailable"
+}
+
+/// How urgent a finding is, the most urgent first.
+package enum Severity: String, CaseIterable, Sendable {
+    /// An operator has to act now.
+    case error
+    /// An operator has to look into it, but the cluster works.
+    case warning
+    case note
+}
+
+extension FindingCode {
+    /// From where a kind of finding can be seen.
+    package enum Viewpoint: Sendable {
+        /// At a member: `status` and `doctor`.
+        case inside
+        /// In the members' answers to a stranger: `inspect` and the observer.
+        case outside
+    }
+
+    /// A finding that explains another one about the same member.
+    enum Cause: Hashable, Sendable {
+        /// A finding of any severity.
+        case finding(FindingCode)
+        /// A finding that is an error; a warning of that code has no effects yet.
+        case error(FindingCode)
+    }
+
+    /// What the catalogue says of one code.
+    struct Row: Sendable {
+        let severity: Severity
+        let viewpoints: [Viewpoint]
+        let causes: [Cause]
+
+        init(_ severity: Severity, from viewpoints: [Viewpoint] = [.inside], causes: [Cause] = []) {
+            (self.severity, self.viewpoints, self.causes) = (severity, viewpoints, causes)
+        }
+    }
+
+    private static let networkFaults: [FindingCode] = [
+        .udpBlocked, .tcpBlocked, .oneWay, .unreachable, .lossyLink, .slowLink, .mtuBlackHole,
+        .isolated,
+    ]
+
+    /// The usual severity; a rule may know better, as for a member that is dead.
+    package var severity: Severity { row.severity }
+
+    /// Returns the codes that can be found from there.
+    package static func codes(from viewpoint: Viewpoint) -> Set<String> {
+        Set(allCases.filter { $0.row.viewpoints.contains(viewpoint) }.map(\.rawValue))
+    }
+
+    var row: Row {
+        switch self {
+        case .processEnded: Row(.warning)
+        case .unresponsive: Row(.warning)
+        case .udpBlocked: Row(.warning, from: [.inside, .outside], causes: [.error(.addressLost)])
+        case .tcpBlocked: Row(.warning, causes: [.error(.addressLost), .error(.descriptorsLow)])
+        case .oneWay: Row(.warning, causes: [.error(.addressLost)])
+        case .unreachable: Row(.warning, from: [.inside, .outside], causes: [.error(.addressLost)])
+        case .lossyLink: Row(.warning, causes: [.error(.addressLost)])
+        case .slowLink: Row(.warning, causes: [.error(.addressLost)])
+        case .mtuBlackHole: Row(.warning, causes: [.error(.addressLost)])
+        case .flapping: Row(.warning)
+        case .crashLoop: Row(.warning)
+        case .messagesStuck: Row(.warning)
+        case .otherKey: Row(.warning)
+        case .otherLabel: Row(.warning)
+        case .nameClaimed: Row(.error, from: [.inside, .outside])
+        case .wrongAddress: Row(.warning, from: [.inside, .outside])
+        case .reportedByOthers: Row(.warning)
+        case .notReturned: Row(.warning)
+        case .unexplained: Row(.warning)
+        case .isolated: Row(.error, causes: [.error(.addressLost)])
+        case .incompatibleVersions: Row(.error)
+        case .detour: Row(.warning)
+        case .noRoute: Row(.warning, causes: [.error(.descriptorsLow)])
+        case .memberSuspect: Row(.warning, from: [.outside])
+        case .memberFailed: Row(.warning, from: [.outside])
+        case .linkBroken: Row(.warning, from: [.outside])
+        case .serviceDown: Row(.error)
+        case .instanceFailing: Row(.warning)
+        case .notJoined: Row(.warning)
+        case .selfImpaired: Row(.warning, causes: Self.networkFaults.map(Cause.finding))
+        case .addressLost: Row(.error)
+        case .nameDelaysAlerts: Row(.warning)
+        case .journalFailing: Row(.error)
+        case .consumerBehind: Row(.warning)
+        case .messagesLost: Row(.error)
+        case .messagesUnread: Row(.warning)
+        case .inboxFull: Row(.warning)
+        case .outboxBlocked: Row(.warning)
+        case .messagesExpired: Row(.warning)
+        case .outboxFilling: Row(.warning)
+        case .deadLetters: Row(.warning)
+        case .messagesWaiting: Row(.warning)
+        case .messagesFailing: Row(.warning)
+        case .descriptorsLow: Row(.warning)
+        case .connectionsRefused: Row(.warning, causes: [.error(.descriptorsLow)])
+        case .certificateExpires: Row(.warning)
+        case .packetsLost: Row(.warning)
+        case .packetsDropped: Row(.warning)
+        case .foreignPackets: Row(.warning)
+        case .split: Row(.error, from: [.outside])
+        case .viewsDiffer: Row(.warning, from: [.inside, .outside])
+        case .partialView: Row(.warning)
+        case .clockOff: Row(.warning)
+        case .versionsDiffer: Row(.note)
+        case .silencesDiffer: Row(.warning, from: [.outside])
+        case .ringsDiffer: Row(.warning, from: [.outside])
+        case .instanceLost: Row(.error, from: [.outside])
+        case .heartbeatOld: Row(.warning, from: [.outside])
+        case .foreignInstances: Row(.warning, from: [.outside])
+        case .instanceWithoutMember: Row(.warning, from: [.outside])
+        case .instancesNotActive: Row(.warning, from: [.outside])
+        case .partitionsUnavailable: Row(.error, from: [.outside])
+        }
+    }
+}

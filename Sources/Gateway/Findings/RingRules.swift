@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+
+/// Judges the instances of dskit's rings by state and heartbeat (docs/other-transports.md §2.3).
+struct RingRules: Sendable {
+    private typealias Instance = RingFacts.Instance
+
+    /// Tables keep an ended member for 30 s, so they would list the sender of a heartbeat this new.
+    private static let recentSeconds: Int64 = 20
+
+    let instances: [RingFacts.Instance]
+
+    var findings: [FindingBody] { lost + late + notActive + foreign + withoutMember }
+
+    private func rings(where matches: (Instance) -> Bool) -> [(key: String, value: [Instance])] {
+        Dictionary(grouping: instances.filter(matches), by: \.ring).sorted { $0.key < $1.key }
+    }
+
+    // MARK: Heartbeats
+
+    private var lost: [FindingBody] {
+        firstFindings(of: instances.filter { $0.heartbeat.isStale && !$0.mayRun }) { instance in
+            FindingBody(
+                .instanceLost,
+                "\(instance.staleness), and no living member has its name or address.",
+                advice: "Start it again, or forget it on the program's ring page. Until then it "
+                    + "counts as unhealthy.",
+                evidence: [instance.holding]
+            )
+        }
+    }
+
+    private var late: [FindingBody] {
+        let clock: [String] =
+            instances.allSatisfy(\.heartbeat.isStale)
+            ? ["Every heartbeat is old, so this machine's clock may be ahead."] : []
+        return firstFindings(of: instances.filter { $0.heartbeat.isStale && $0.mayRun }) {
+            FindingBody(
+                .heartbeatOld,
+                of: $0.livingMember,
+                "\($0.staleness).",
+                advice: "Check the load and the clock of the instance. If the program has "
+                    + "another heartbeat timeout, pass that to pingctl inspect.",
+                evidence: [$0.holding] + clock
+            )
+        }
+    }
+
+    // MARK: States
+
+    /// An operator sets Cortex's READONLY, and an old heartbeat has a finding of its own.
+    private var notActive: [FindingBody] {
+        let affected: [(key: String, value: [Instance])] = rings {
+            !$0.takesWrites && !$0.heartbeat.isStale && $0.state != "READONLY"
+        }
+        return firstFindings(of: affected) { ring, idle in
+            let all: [Instance] = instances.filter { $0.ring == ring && $0.state != "READONLY" }
+            let healthy: Int = all.count(where: \.takesWrites)
+            return FindingBody(
+                .instancesNotActive,
+                // The replication factor is not on the wire, so the quorum is not known.
+                as: healthy * 2 > all.count ? .warning : .error,
+                "In the ring \(ring), \(counted(idle.count, "instance is", "instances are")) not "
+                    + "ACTIVE; \(healthy) of \(all.count) can take writes.",
+                advice: "If no start or stop is under way, read the logs of these instances, and "
+                    + "start those that have stopped.",
+                evidence: idle.prefix(20).map { "\($0.id) is \($0.state)." }
+            )
+        }
+    }
+
+    // MARK: Instances without a member
+
+    /// Whether an instance without a member is shown to run; `nil` for any other instance.
+    private static func runsElsewhere(_ instance: Instance) -> Bool? {
+        guard case .missingTwice(let hasAdvanced) = instance.member else { return nil }
+        return hasAdvanced || instance.takesWrites && instance.heartbeat.age <= recentSeconds
+    }
+
+    private var foreign: [FindingBody] {
+        firstFindings(of: rings { Self.runsElsewhere($0) == true }) { ring, found in
+            FindingBody(
+                .foreignInstances,
+                "The ring \(ring) has \(counted(found.count, "instance", "instances")) with a "
+                    + "fresh heartbeat and no member, probably of another cluster.",
+                advice: "Give each cluster a label of its own (-memberlist.cluster-label), then "
+                    + "forget these instances.",
+                evidence: ["No member has the name or the address of \(listed(found.map(\.id)))."]
+            )
+        }
+    }
+
+    private var withoutMember: [FindingBody] {
+        firstFindings(of: instances.filter { Self.runsElsewhere($0) == false }) { instance in
+            FindingBody(
+                .instanceWithoutMember,
+                "\(instance.staleness), and no member has its name or address; it has probably "
+                    + "stopped.",
+                advice: "Check whether it runs. If it has stopped, start it again; if it runs, "
+                    + "check which cluster it has joined.",
+                evidence: [instance.holding, "No heartbeat came between two looks."]
+            )
+        }
+    }
+}
+
+extension RingFacts.Instance {
+    fileprivate var livingMember: String? {
+        if case .living(let name) = member { name } else { nil }
+    }
+    fileprivate var mayRun: Bool { livingMember != nil || member == .unknown }
+
+    fileprivate var staleness: String {
+        let seconds: Int64 = heartbeat.age
+        let age: String =
+            switch seconds {
+            case ..<120: "\(seconds) s"
+            case ..<7_200: "\(seconds / 60) min"
+            case ..<172_800: "\(seconds / 3_600) h"
+            default: "\(seconds / 86_400) days"
+            }
+        return "\(id) is \(state) in the ring \(ring), but its last heartbeat is \(age) old"
+    }
+
+    fileprivate var holding: String {
+        "It has the address \(address) and \(counted(tokens, "token", "tokens"))."
+    }
+}

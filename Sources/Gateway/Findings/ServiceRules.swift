@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+
+/// A service, as its members announce it.
+package struct ServiceFacts: Sendable {
+    package enum Health: Sendable {
+        case healthy
+        /// The application fails its check.
+        case failing
+        /// The instance starts or drains.
+        case paused
+        /// The member is suspect or dead.
+        case absent
+        case left
+        case unknown
+    }
+
+    package struct Instance: Sendable {
+        package let member: String
+        package let health: Health
+        /// When `health` began, in milliseconds since 1970.
+        let since: Int64
+        /// The member and the reason of its health, as a sentence.
+        let evidence: String
+
+        package init(at member: String, _ health: Health, since: Int64, evidence: String) {
+            (self.member, self.health) = (member, health)
+            (self.since, self.evidence) = (since, evidence)
+        }
+    }
+
+    let name: String
+    package let instances: [Instance]
+
+    package init(_ name: String, _ instances: [Instance]) {
+        (self.name, self.instances) = (name, instances)
+    }
+}
+
+/// Finds services without a healthy instance, and instances that fail their check.
+///
+/// An instance whose member is in trouble has the finding of that member.
+struct ServiceRules: Sendable {
+    /// Findings in all; members can announce any number of names.
+    private static let findingLimit: Int = 50
+    /// Instances in the evidence of one finding.
+    private static let namedInstances: Int = 20
+
+    let services: [ServiceFacts]
+    /// The members whose checks fail for a lack of descriptors, whatever the application does.
+    let starved: Set<String>
+
+    var findings: [FindingBody] {
+        let all: [FindingBody] = services.compactMap { service in
+            service.instances.contains { $0.health == .healthy }
+                ? failures(service) : outage(service)
+        }
+        return Array(all.bySeverity.prefix(Self.findingLimit))
+    }
+
+    private func failures(_ service: ServiceFacts) -> FindingBody? {
+        let failing: [ServiceFacts.Instance] = service.instances.filter {
+            $0.health == .failing && !starved.contains($0.member)
+        }
+        guard !failing.isEmpty else { return nil }
+        return FindingBody(
+            .instanceFailing,
+            since: failing.map(\.since).min(),
+            "The service \(service.name) fails its check at \(failing.map(\.member).inWords).",
+            advice: "Start or repair the application there; other instances get its requests.",
+            evidence: failing.prefix(Self.namedInstances).map(\.evidence)
+        )
+    }
+
+    private func outage(_ service: ServiceFacts) -> FindingBody? {
+        let healths: Set<ServiceFacts.Health> = Set(service.instances.map(\.health))
+        guard !healths.isEmpty else { return nil }
+        let name: String = service.name
+        let isIntended: Bool = healths.isSubset(of: [.left, .paused])
+        let isKnown: Bool = !healths.contains(.unknown)
+        let unchecked: [String] = service.instances
+            .filter { $0.health == .failing && starved.contains($0.member) }.map(\.member)
+        return FindingBody(
+            .serviceDown,
+            as: healths == [.left] ? .note : isIntended || !isKnown ? .warning : .error,
+            since: service.instances.map(\.since).max(),
+            isKnown
+                ? "The service \(name) has no healthy instance."
+                : "No instance of the service \(name) is known to be healthy.",
+            advice: unchecked.isEmpty
+                ? "Start, repair or resume an instance; pingctl services \(name) lists them."
+                : "Free file descriptors at \(unchecked.inWords); a check needs one.",
+            evidence: service.instances.prefix(Self.namedInstances).map(\.evidence)
+        )
+    }
+}
+
+extension FindingBody {
+    /// Whether the member of this finding cannot check its applications.
+    package var disablesChecks: Bool { kind == .descriptorsLow && isError }
+}

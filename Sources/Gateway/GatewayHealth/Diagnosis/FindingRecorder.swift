@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import Memberlist
+import Synchronization
+
+/// Writes the beginnings and ends of findings to the history, for a node and for an observer.
+final class FindingRecorder: Sendable {
+    /// The time between two examinations of a node.
+    private static let interval: Duration = .seconds(30)
+
+    private let tracker: Mutex<FindingTracker> = Mutex(FindingTracker())
+
+    /// Examines a node again and again, until it has stopped; that asks no other member.
+    func follow(_ examination: SelfExamination) {
+        Task { [weak self] in
+            while true {
+                try await Task.sleep(for: Self.interval)
+                guard await self?.examine(examination) == true else { return }
+            }
+        }
+    }
+
+    /// Examines a node once, and returns whether it still runs.
+    private func examine(_ examination: SelfExamination) async -> Bool {
+        let access: NodeAccess = examination.access
+        let report: NodeReport? = await withCheckedContinuation { continuation in
+            access.report { continuation.resume(returning: $0) }
+        }
+        guard let report, !report.isLeaving else { return false }
+        guard let found = try? await examination.examine() else { return true }
+        record(
+            found.assessment.findings,
+            by: report.name,
+            access.roster.soFar,
+            in: examination.history,
+            of: access.node
+        )
+        return true
+    }
+
+    /// Records what has changed; a finding that is not about one member is listed under `name`.
+    func record(
+        _ findings: [FindingBody],
+        by name: String,
+        _ roster: RosterSnapshot,
+        in history: MemberHistory,
+        of source: any MemberSource
+    ) {
+        let changes: [FindingTracker.Change] = tracker.withLock {
+            $0.update(findings, knowsMembers: roster.isComplete)
+        }
+        guard !changes.isEmpty else { return }
+        source.perform {
+            for change in changes {
+                let subject: String = change.finding.member ?? name
+                let type: HistoryType = change.hasEnded ? .findingEnd : .findingBegin
+                history.append(type, of: subject) { number, at in
+                    let member: Member? = roster.snapshot.member(named: subject)
+                    return HistoryEntryBody(
+                        number: number,
+                        at: at,
+                        type: type.rawValue,
+                        member: subject,
+                        address: member?.address ?? "",
+                        incarnation: member?.incarnation ?? 0,
+                        cause: change.finding.code,
+                        summary: (change.hasEnded ? "No longer found: " : "")
+                            + change.finding.summary,
+                        evidence: (change.hasEnded ? [] : change.finding.evidence).map {
+                            EvidenceBody(at: at, kind: "finding", text: $0)
+                        }
+                    )
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import GatewayCluster
+import Memberlist
+import ServiceRouting
+import TextForms
+
+/// Turns the roster and its services into facts, for a node and for an observer.
+extension MemberSnapshot {
+    var facts: [MemberFacts] {
+        members.map { member in
+            let state: MemberFacts.State =
+                switch member.state {
+                case .alive: .alive
+                case .suspect: .suspect
+                case .dead: .dead
+                case .left: .left
+                }
+            return MemberFacts(
+                member.name,
+                at: member.address,
+                state,
+                since: member.sinceUnixMilliseconds
+            )
+        }
+    }
+}
+
+extension RefusedReturns {
+    /// Finds the members that had left before the latest unreadable stream from their machine.
+    init(_ hosts: [MismatchedHost], _ roster: MemberSnapshot, at now: Int64) {
+        self.init()
+        guard !hosts.isEmpty else { return }
+        let byHost: [String: [MismatchedHost]] = Dictionary(grouping: hosts) {
+            HostPort(authority: $0.source).host
+        }
+        for member in roster.members where member.state == .left {
+            guard otherKey.count + otherLabel.count < Self.limit,
+                let host = byHost[HostPort(authority: member.address).host]?.first,
+                host.age < .milliseconds(now - member.sinceUnixMilliseconds)
+            else { continue }
+            if host.isLabel { otherLabel.append(member.name) } else { otherKey.append(member.name) }
+        }
+    }
+}
+
+extension ServiceCatalog {
+    /// The services that have an instance which is not healthy.
+    var facts: Collected<[ServiceFacts]> {
+        guard isComplete else {
+            return .unknown("Services are not judged while members may be missing.")
+        }
+        let impaired: [Service] = services.filter { $0.healthy.count < $0.instances.count }
+        return .known(impaired.map { ServiceFacts($0.name.text, $0.instances.map(\.facts)) })
+    }
+}
+
+extension ServiceInstance {
+    fileprivate var facts: ServiceFacts.Instance {
+        let judged: ServiceFacts.Health =
+            switch health {
+            case .healthy: .healthy
+            case .failing: .failing
+            case .starting, .draining: .paused
+            case .suspect, .dead: .absent
+            case .left: .left
+            case .unknown: .unknown
+            }
+        return ServiceFacts.Instance(
+            at: member.name,
+            judged,
+            since: sinceUnixMilliseconds,
+            evidence: InstanceBody(self).sentence
+        )
+    }
+}

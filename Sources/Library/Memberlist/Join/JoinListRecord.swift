@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Wire
+
+/// Remembers which addresses of the join list have never answered.
+///
+/// A part of the cluster that this node has never met can be only there.
+struct JoinListRecord {
+    enum Contact: Equatable {
+        /// A member was there; it may have left since.
+        case answered
+        /// The machine has refused the connection, so no node listens there.
+        case vacant
+        /// A node may be there. The reason has no full stop.
+        case unanswered(String)
+    }
+
+    /// Addresses that are remembered for one name.
+    private static let addressLimit: Int = 1_024
+
+    /// By the entries of the list; an entry can be a name with several addresses.
+    private var contacts: [String: [Endpoint: Contact]] = [:]
+
+    init(_ list: [String]) { for entry in list { contacts[entry] = [:] } }
+
+    /// Notes a dial, which counts as unanswered until its first result.
+    mutating func dialled(_ endpoint: Endpoint, of entry: String) {
+        guard contacts[entry]?[endpoint] == nil else { return }
+        note(.unanswered("the first attempt has not ended"), at: endpoint, of: entry)
+    }
+
+    /// Notes a result; ignores an entry that the list does not have.
+    mutating func note(_ contact: Contact, at endpoint: Endpoint, of entry: String) {
+        guard let count = contacts[entry]?.count else { return }
+        let before: Contact? = contacts[entry]?[endpoint]
+        guard before != .answered, before != nil || count < Self.addressLimit else { return }
+        contacts[entry]?[endpoint] = contact
+    }
+
+    /// Forgets the addresses that a name does not have any more.
+    mutating func keep(_ endpoints: Set<Endpoint>, of entry: String) {
+        contacts[entry] = contacts[entry]?.filter { endpoints.contains($0.key) }
+    }
+
+    /// The addresses that have never answered, with the reason of the latest attempt.
+    var unanswered: [Endpoint: String] {
+        var found: [Endpoint: String] = [:]
+        for addresses in contacts.values {
+            // A cluster on IPv4 does not answer at the IPv6 addresses of its names, and vice versa.
+            let families: Set<Int8> = Set(
+                addresses.filter { $0.value == .answered }.map(\.key.address.count)
+            )
+            for case (let endpoint, .unanswered(let reason)) in addresses
+            where families.isEmpty || families.contains(endpoint.address.count) {
+                found[endpoint] = reason
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import LinkDiagnosis
+import TestSupport
+import Testing
+
+/// From facts to findings and the verdict.
+@Suite(.scoped) struct AssessmentTests {
+    private func finding(_ code: FindingCode, _ member: String, _ severity: Severity? = nil)
+        -> FindingBody
+    {
+        FindingBody(code, as: severity, of: member, "Summary.", advice: "Advice.")
+    }
+
+    private func found(_ facts: ClusterFacts) -> [String] {
+        Assessment(facts).findings.map { "\($0.code) \($0.member ?? "-")" }
+    }
+
+    private func service(_ healths: [String: ServiceFacts.Health]) -> Collected<[ServiceFacts]> {
+        .known([ServiceFacts("api", healths.map { .init(at: $0, $1, since: 0, evidence: "") })])
+    }
+
+    @Test func `each cause of a failing link is in the catalogue`() {
+        #expect(
+            FindingCode.codes(from: .inside).isSuperset(of: MemberCause.allCases.map(\.rawValue))
+        )
+    }
+
+    @Test func `a part that is not known is named, and is not well`() {
+        var facts = ClusterFacts(from: .inside)
+        #expect(Assessment(facts).verdict == .well)
+        facts.services = .unknown("Why.")
+        #expect(Assessment(facts).verdict == .unknown && Assessment(facts).unchecked == ["Why."])
+    }
+
+    @Test func `a cause hides its effects at the same member only, and errors come first`() {
+        var facts = ClusterFacts(from: .inside)
+        facts.measured = [
+            finding(.unreachable, "a"), finding(.unreachable, "b"), finding(.selfImpaired, "b"),
+            finding(.addressLost, "a"),
+        ]
+        #expect(found(facts) == ["address-lost a", "unreachable b"])
+    }
+
+    @Test func `a member without descriptors is the cause, but one with few is not`() {
+        var facts = ClusterFacts(from: .inside)
+        facts.services = service(["a": .failing, "b": .healthy])
+        let effects = [finding(.tcpBlocked, "a"), finding(.connectionsRefused, "a")]
+        facts.measured = effects + [finding(.descriptorsLow, "a")]
+        #expect(found(facts).count == 4)
+        facts.measured = effects + [finding(.descriptorsLow, "a", .error)]
+        #expect(found(facts) == ["descriptors-low a"])
+        facts.services = service(["a": .failing])
+        #expect(found(facts) == ["descriptors-low a", "service-down -"])
+    }
+
+    @Test func `a silent join address is not known, unless a member has left from there`() {
+        var facts = ClusterFacts(from: .inside)
+        facts.members = .known([MemberFacts("a", at: "10.0.0.1:1", .left, since: 0)])
+        facts.unansweredJoins = .known(["10.0.0.1:1": "timed out"])
+        #expect(Assessment(facts).verdict == .well)
+        facts.unansweredJoins = .known(["10.0.0.2:1": "timed out"])
+        #expect(Assessment(facts).verdict == .unknown)
+    }
+
+    @Test func `a refused return names a member only if it is away, and alone on its machine`() {
+        var facts = ClusterFacts(from: .inside)
+        facts.refusedReturns = .known(["w": RefusedReturns(otherKey: ["a"])])
+        let away = MemberFacts("a", at: "10.0.0.1:1", .left, since: 0)
+        facts.members = .known([away])
+        #expect(found(facts) == ["other-key a"])
+        facts.members = .known([away, MemberFacts("b", at: "10.0.0.1:2", .alive, since: 0)])
+        #expect(Assessment(facts).verdict == .unknown)
+        facts.members = .known([MemberFacts("a", at: "10.0.0.1:1", .alive, since: 0)])
+        #expect(Assessment(facts).verdict == .well)
+    }
+
+    @Test(arguments: [FindingCode.Viewpoint.inside, .outside])
+    func `a member and an observer judge a service alike`(viewpoint: FindingCode.Viewpoint) {
+        var facts = ClusterFacts(from: viewpoint)
+        facts.services = service(["a": .failing, "b": .healthy])
+        #expect(found(facts) == ["instance-failing -"])
+        facts.services = service(["a": .failing, "b": .left])
+        #expect(found(facts) == ["service-down -"])
+        facts.services = service(["b": .left])
+        #expect(Assessment(facts).verdict == .well)
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import TestSupport
+import Testing
+
+/// When findings begin and end.
+@Suite(.scoped) struct FindingTrackerTests {
+    private func lost(_ summary: String) -> FindingBody {
+        FindingBody(.instanceLost, summary, advice: "")
+    }
+
+    @Test func `a finding stays the same while its numbers change`() {
+        var tracker = FindingTracker()
+        #expect(tracker.update([lost("i1 is 90 s old.")], knowsMembers: true).count == 1)
+        let later = [lost("i1 is 2 min old."), lost("i2 is 2 min old.")]
+        #expect(tracker.update(later, knowsMembers: true).map(\.finding) == [later[1]])
+    }
+
+    @Test func `a finding ends after two assessments without it, if the members are known`() {
+        var tracker = FindingTracker()
+        _ = tracker.update([lost("a")], knowsMembers: true)
+        for findings in [[], [lost("a")], []] {
+            #expect(tracker.update(findings, knowsMembers: true) == [])
+        }
+        #expect(tracker.update([], knowsMembers: false) == [])
+        #expect(tracker.update([], knowsMembers: true).map(\.hasEnded) == [true])
+    }
+
+    @Test func `notes are not followed, and a flood is cut`() {
+        var tracker = FindingTracker()
+        #expect(
+            tracker.update([FindingBody(.versionsDiffer, "", advice: "")], knowsMembers: true) == []
+        )
+        #expect(tracker.update((0..<500).map { lost("i\($0)") }, knowsMembers: true).count == 100)
+    }
+}
