@@ -23,7 +23,7 @@ package struct ServiceBody: APIBody {
     }
 }
 
-/// One service at one member.
+/// One instance of a service.
 package struct InstanceBody: APIBody {
     package var member: String
     /// `healthy`, `starting`, `failing`, `draining`, `unknown`, or the member's state if that is
@@ -37,6 +37,13 @@ package struct InstanceBody: APIBody {
     package var scheme: String
     /// `host:port` at which other machines reach the application without the proxy.
     package var address: String?
+    /// `nil` if the member names no instance, as with one plain `--service`.
+    package var id: String?
+    /// `nil` in the responses of earlier releases.
+    package var weight: Int?
+    package var tags: [String]?
+    /// A doubt about `health`, as a sentence.
+    package var note: String?
 
     package init(
         member: String,
@@ -58,14 +65,45 @@ package struct InstanceBody: APIBody {
 /// The answer to `POST /services/{name}/drain` and `/resume`.
 package struct DrainBody: APIBody {
     package var service: String
+    /// One of `instances`; one that has not reached the wanted state, if there is any.
     package var instance: InstanceBody
-    /// Requests that this node still relays to the application.
+    /// Requests that this node still relays to these instances.
     package var open: Int
+    /// `nil` in the responses of earlier releases.
+    package var instances: [InstanceBody]?
 
     package init(service: String, instance: InstanceBody, open: Int) {
         self.service = service
         self.instance = instance
         self.open = open
+    }
+}
+
+/// The answer to `GET`, `PUT` and `DELETE /services/{name}/instances/{id}`.
+package struct OwnInstanceBody: APIBody {
+    package var service: String
+    package var instance: InstanceBody
+    /// The address to which the node relays requests.
+    package var target: String
+    /// `settings` or `registration`.
+    package var source: String
+    /// Requests that this node relays to the instance at the moment.
+    package var open: Int
+    /// Whether the instance is healthy at its latest address, and all that it replaces has drained.
+    package var settled: Bool = false
+    /// The address that will serve in place of `target` once its check has passed.
+    package var nextTarget: String?
+    /// Why the last check of the latest address has failed, as a sentence.
+    package var checkFailure: String?
+    /// The id of the instance that has replaced this one.
+    package var replacedBy: String?
+    /// When the registration ends unless it is renewed: RFC 3339 with milliseconds, UTC.
+    package var expires: String?
+
+    package init(service: String, instance: InstanceBody, target: String, source: String, open: Int)
+    {
+        (self.service, self.instance) = (service, instance)
+        (self.target, self.source, self.open) = (target, source, open)
     }
 }
 

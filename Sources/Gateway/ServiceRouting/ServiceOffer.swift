@@ -32,7 +32,35 @@ package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConverti
     package static func < (one: Self, other: Self) -> Bool { one.text < other.text }
 }
 
-/// What a member says of one of its services.
+/// The name of an instance among those that one member has of one service, such as `blue`.
+package struct InstanceID: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package static let maximumBytes: Int = 63
+    /// The instance of a setting that names none.
+    package static let standard: InstanceID = InstanceID(valid: "default")
+
+    package let text: String
+
+    /// Takes a letter or digit, followed by letters, digits, dots, hyphens and underscores.
+    package init?(_ text: some StringProtocol) {
+        guard (1...Self.maximumBytes).contains(text.utf8.count) else { return nil }
+        for (index, byte) in text.utf8.enumerated() {
+            switch byte {
+            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: break
+            case _ where index > 0 && "._-".utf8.contains(byte): break
+            default: return nil
+            }
+        }
+        self.text = String(text)
+    }
+
+    private init(valid text: String) { self.text = text }
+
+    package var description: String { text }
+
+    package static func < (one: Self, other: Self) -> Bool { one.text < other.text }
+}
+
+/// What a member says of one of its instances.
 package struct ServiceOffer: Equatable, Sendable {
     /// What the application speaks.
     package enum Scheme: String, Sendable, CaseIterable {
@@ -56,7 +84,27 @@ package struct ServiceOffer: Equatable, Sendable {
         }
     }
 
+    /// Instances of one member.
+    package static let limit: Int = 1_000
+    package static let standardWeight: Int = 100
+    package static let weights: ClosedRange<Int> = 1...10_000
+    /// Tags of one instance.
+    package static let tagLimit: Int = 8
+
+    /// Whether the text has 1 to 63 visible ASCII characters, and no comma.
+    package static func isTag(_ text: String) -> Bool {
+        (1...63).contains(text.utf8.count)
+            && text.utf8.allSatisfy { 0x21...0x7E ~= $0 && $0 != UInt8(ascii: ",") }
+    }
+
     package let name: ServiceName
+    /// `nil` if the member names no instance; it then chooses one for each request.
+    package var id: InstanceID?
+    /// The instance's share of the requests, relative to the other instances of the service.
+    package var weight: Int = Self.standardWeight
+    package var tags: [String] = []
+    /// Whether the check passes with a redirect, which says little about the application.
+    package var isRedirected: Bool = false
     package let scheme: Scheme
     /// `nil` if only the member reaches the application, as on loopback or a unix socket.
     package let endpoint: Endpoint?
@@ -96,6 +144,10 @@ package enum CheckFailure: Equatable, Sendable {
     /// No connection could be made.
     case refused
     case timeout
+    /// The check has timed out while the application works on requests.
+    case busy
+    /// The command of the check has failed.
+    case command
     /// The response has this status, from 100 to 999.
     case status(Int)
     /// The connection or the response was broken.

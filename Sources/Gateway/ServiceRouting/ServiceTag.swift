@@ -25,6 +25,7 @@ package enum ServiceTag {
     private static let states: [(word: String, state: ServiceState)] = [
         ("new", .starting), ("fit", .healthy), ("out", .draining), ("ref", .failing(.refused)),
         ("slo", .failing(.timeout)), ("err", .failing(.broken)),
+        ("slo", .failing(.busy)), ("err", .failing(.command)),
     ]
 
     /// The value of the tag; `nil` without services.

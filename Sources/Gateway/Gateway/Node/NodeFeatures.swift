@@ -55,7 +55,8 @@ final class NodeFeatures: Sendable {
         proxy = parts.proxy
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
-        localServices = LocalServices(editor: metadata, proxy: proxy, logger: logger)
+        let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata)
+        localServices = LocalServices(announcer: announcer, proxy: proxy, logger: logger)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(

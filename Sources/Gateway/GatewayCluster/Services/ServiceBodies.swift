@@ -11,11 +11,13 @@ extension ServiceState {
     package var reason: String? {
         switch self {
         case .healthy: nil
-        case .starting: "The first check has not ended."
+        case .starting: "No check has passed yet."
         case .draining: "The instance was taken out."
         case .unknown: "The member announces a state that this pingd does not know."
         case .failing(.refused): "The application does not accept connections."
         case .failing(.timeout): "The application does not answer its check in time."
+        case .failing(.busy): "The application has open requests, and its check times out."
+        case .failing(.command): "The command of the check fails."
         case .failing(.status(let code)): "The check gets the status \(code)."
         case .failing(.broken): "The check gets no complete HTTP response."
         }
@@ -39,6 +41,9 @@ extension InstanceBody {
             scheme: instance.offer.scheme.rawValue,
             address: instance.address
         )
+        (id, weight) = (instance.offer.id?.text, instance.offer.weight)
+        tags = instance.offer.tags.isEmpty ? nil : instance.offer.tags
+        note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
     }
 
     /// The member and the reason, as one sentence of a list.

@@ -26,13 +26,13 @@ package final class LocalServices: Sendable {
     }
 
     private let state = Mutex(State())
-    private let editor: MetadataEditor
+    private let announcer: ServiceAnnouncer
     /// Gives its limits and counts to the services; `nil` for a node that relays no requests.
     private let proxy: ProxyBackend?
     private let logger: Logger
 
-    package init(editor: MetadataEditor, proxy: ProxyBackend?, logger: Logger) {
-        (self.editor, self.proxy, self.logger) = (editor, proxy, logger)
+    package init(announcer: ServiceAnnouncer, proxy: ProxyBackend?, logger: Logger) {
+        (self.announcer, self.proxy, self.logger) = (announcer, proxy, logger)
     }
 
     subscript(name: ServiceName) -> LocalService? {
@@ -96,13 +96,7 @@ package final class LocalServices: Sendable {
         then completion: @escaping @Sendable () -> Void = {}
     ) throws(Problem) {
         let offers = state.services.map { $0.offer(gossipHost: state.settings.gossipHost) }
-        try editor.change(
-            timeout: Self.announceTimeout,
-            { present throws(Problem) in
-                try present.replacingServices(with: ServiceTag.value(of: offers))
-            },
-            completion: { _, _ in completion() }
-        )
+        try announcer.announce(offers, then: completion)
     }
 
     /// Takes all instances out before the node leaves, and waits until the members have heard it.
