@@ -1475,7 +1475,7 @@ paths:
         In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf's agents get it too. Name
         and payload then have about 480 bytes together. In other clusters, it goes to all pingd
         nodes with lanes, and the payload may have 16 KiB. A member that is away gets it when it
-        comes back, or else its clients get a `gap` (docs/guarantees.md).
+        comes back, or else its clients get a `gap` (docs/api/guarantees.md).
 
         In a Serf cluster, the response waits up to 8 s while gossip is behind.
       tags: [messages]
@@ -2354,7 +2354,7 @@ paths:
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
         - `Authorization` is removed if this gateway uses tokens.
 
-        See `docs/proxy.md`.
+        See `docs/api/proxy.md`.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -2468,7 +2468,7 @@ paths:
       summary: The services of the cluster
       description: >-
         Each service that a member announces (`--service`), with its instances as this node sees
-        them. See `docs/services.md`.
+        them. See `docs/api/services.md`.
       tags: [cluster]
       responses:
         '200':
@@ -2550,7 +2550,7 @@ paths:
 
         A request that did not reach the application goes to another instance. One that may have
         reached it does so only if its method is safe to repeat, and no response has begun. See
-        `docs/services.md`.
+        `docs/api/services.md`.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -2782,7 +2782,7 @@ paths:
         One finding for each member that is dead or suspect, or alive but in trouble, and for
         everything at this node that is full, failing or slow. Each says what happened, since when,
         why, and what to do. Members with the same trouble share a finding. `ok` is true if no
-        finding is an `error` or a `warning`. `docs/findings.md` explains each code.
+        finding is an `error` or a `warning`. `docs/operate/findings.md` explains each code.
       tags: [cluster]
       responses:
         '200':
@@ -2991,8 +2991,8 @@ paths:
       description: >-
         Prometheus's text format, version 0.0.4, whatever `Accept` says. The values are current for
         each response. If the node's own thread does not answer within two seconds, or has stopped,
-        `pingd_node_responding` is 0 and the node's metrics are missing. `docs/metrics.md` describes
-        every metric, and `scripts/packaging` has alerts and a Grafana dashboard.
+        `pingd_node_responding` is 0 and the node's metrics are missing. `docs/operate/metrics.md`
+        describes every metric, and `scripts/packaging` has alerts and a Grafana dashboard.
       tags: [node]
       responses:
         '200':
@@ -3187,8 +3187,8 @@ paths:
       description: >-
         The owner is found by consistent hashing (rendezvous hashing) over the members that are
         alive or suspect. Nodes that see the same members name the same owner. When a member goes,
-        only its keys move, about one of n. `docs/ownership.md` explains the calculation, with test
-        vectors. `"to":{"owner":"user-42"}` sends a message to the owner.
+        only its keys move, about one of n. `docs/api/ownership.md` explains the calculation, with
+        test vectors. `"to":{"owner":"user-42"}` sends a message to the owner.
       tags: [cluster]
       parameters:
         - name: key
@@ -5065,8 +5065,8 @@ components:
         code:
           type: string
           description: >-
-            The kind of finding. `docs/findings.md` has a section for each. Later versions may add
-            more.
+            The kind of finding. `docs/operate/findings.md` has a section for each. Later versions
+            may add more.
           examples: [process-ended]
         severity:
           type: string

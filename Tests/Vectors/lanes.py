@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes lanes.json: openings, keys, records and frames of docs/lane-protocol.md, made from its
-text alone and by another hand than the program's.
+"""Writes lanes.json: openings, keys, records and frames of docs/internals/lane-protocol.md, made
+from its text alone and by another hand than the program's.
 
 Usage: lanes.py > lanes.json      (needs the package `cryptography`: pip install cryptography)
 
@@ -188,8 +188,8 @@ def keys():
 
 def main():
     parts = {
-        "about": "Lanes between pingd nodes, docs/lane-protocol.md. Made by lanes.py beside this "
-                 "file, not captured: nobody else speaks it.",
+        "about": "Lanes between pingd nodes, docs/internals/lane-protocol.md. Made by lanes.py "
+                 "beside this file, not captured: nobody else speaks it.",
         "cluster_key_hex": CLUSTER_KEY.hex(), "key_name_hex":
         hashlib.sha256(CLUSTER_KEY).hexdigest()[:16], "label": LABEL.decode(),
         "frames": [{"name": name, "hex": data.hex()} for name, data in frames()],

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Measures batches of 1,000 small messages between two nodes, and between two NATS servers, and what
-# a backlog of them costs; sourced by scripts/bench, after measurements.bash. docs/delivery.md says
-# what each side guarantees.
+# a backlog of them costs; sourced by scripts/bench, after measurements.bash. docs/api/delivery.md
+# says what each side guarantees.
 
 # The kinds of lines, as in gobatches/shapes.go.
 shapes=(text swapped json key)

@@ -2,7 +2,7 @@
 """The campaign of scripts/soak --kills: faults with real processes, and a check of each promise.
 
 Runs as root of a network namespace of its own. Four clusters run at once, with and without --serf
-and --data-dir. Exits with 1 if a promise of docs/guarantees.md was broken.
+and --data-dir. Exits with 1 if a promise of docs/api/guarantees.md was broken.
 """
 
 import argparse

@@ -219,7 +219,7 @@ def lane():
 
 
 def relay():
-    """Messages in the frames of docs/lane-protocol.md."""
+    """Messages in the frames of docs/internals/lane-protocol.md."""
 
     def frame(kind, contents=b""):
         return bytes([kind]) + len(contents).to_bytes(4, "big") + contents

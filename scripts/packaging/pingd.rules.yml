@@ -4,7 +4,7 @@
 # promtool check rules pingd.rules.yml; promtool test rules pingd.rules.test.yml
 #
 # critical: act now. warning: act today.
-# All metrics are described in docs/metrics.md.
+# All metrics are described in docs/operate/metrics.md.
 
 groups:
   - name: pingd

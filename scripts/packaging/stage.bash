@@ -82,7 +82,7 @@ stage_notices() {
 # stage_prefix ROOT PREFIX SETTINGS: all that lies below a prefix: both programs, their pages and
 # completions, the units, the alerts, the documents, and the file of settings as an example.
 stage_prefix() {
-    local program documents=$1$2/share/doc/pingd
+    local program page documents=$1$2/share/doc/pingd
     for program in pingd pingctl; do
         stage_program "$program" "$1" "$2"
     done
@@ -90,6 +90,8 @@ stage_prefix() {
     stage_monitoring "$1$2/share/pingd"
     install -D --mode=644 --target-directory="$documents" \
         LICENSE README.md CHANGELOG.md openapi.yaml scripts/packaging/pingd.yaml
-    install -D --mode=644 --target-directory="$documents/docs" docs/*.md docs/*.webp
+    for page in docs/*.md docs/*/*; do
+        install -D --mode=644 "$page" "$documents/$page"
+    done
     stage_notices "$documents/NOTICE" pingd pingctl
 }

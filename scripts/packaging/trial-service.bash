@@ -114,7 +114,8 @@ systemctl restart pingd || fail 'it does not start without pingd.env'
 [[ $(keys) == "$new" ]] || fail 'its key goes with pingd.env'
 say "takes a key from pingd.env, and keeps the one that replaces it"
 
-# As docs/journal.md has it. The data directory is the link that systemd makes, as in pingd.yaml.
+# As docs/operate/journal.md has it. The data directory is the link that systemd makes, as in
+# pingd.yaml.
 pingctl send --to one --text saved > /dev/null
 pingctl backup /srv/one.sqlite > /dev/null || fail 'it makes no backup'
 pingctl send --to one --text later > /dev/null
@@ -148,7 +149,8 @@ passed=$(keys) || fail 'it does not show its keys'
 systemctl stop pingd
 say "takes a secret that only root may read"
 
-# As docs/observe.md has it: observe in the place of join, here beside a member outside the unit.
+# As docs/operate/observe.md has it: observe in the place of join, here beside a member outside the
+# unit.
 cp $settings /srv/member.yaml
 echo '127.0.0.1 db.example' >> /etc/hosts
 cat > $settings <<'TEXT'

@@ -2,8 +2,8 @@
 
 /// The catalogue: every kind of finding of `status`, `doctor`, `inspect` and the observer.
 ///
-/// The raw value is the code. `docs/findings.md` explains the codes that are found from inside, and
-/// `docs/inspect.md` those from outside.
+/// The raw value is the code. `docs/operate/findings.md` explains the codes that are found from
+/// inside, and `docs/operate/inspect.md` those from outside.
 package enum FindingCode: String, CaseIterable, Sendable {
     // MARK: Members and links
 

@@ -2,7 +2,8 @@
 
 import GatewayAPI
 
-/// Judges the instances of dskit's rings by state and heartbeat (docs/other-transports.md §2.3).
+/// Judges the instances of dskit's rings by state and heartbeat
+/// (docs/internals/other-transports.md §2.3).
 struct RingRules: Sendable {
     private typealias Instance = RingFacts.Instance
 

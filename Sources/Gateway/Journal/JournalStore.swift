@@ -8,8 +8,8 @@ import Synchronization
 /// cut loses nothing that the node has acknowledged.
 ///
 /// One thread writes. It carries out all waiting operations in one transaction, and answers them
-/// once the transaction is on the disk. Any thread may call `perform`. `docs/journal.md` describes
-/// the guarantees and the file.
+/// once the transaction is on the disk. Any thread may call `perform`. `docs/operate/journal.md`
+/// describes the guarantees and the file.
 package final class JournalStore: Sendable {
     /// The path of the database.
     package let path: String

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// Orders the messages of a cluster without common time (docs/serf-protocol.md §6).
+/// Orders the messages of a cluster without common time (docs/internals/serf-protocol.md §6).
 package struct LamportClock: Equatable, Sendable {
     /// The time of the next message; later than all that were seen.
     package private(set) var time: UInt64 = 1

@@ -4,7 +4,7 @@ package import Determinism
 package import Wire
 
 /// Decides what a member of a Serf cluster does beyond memberlist: whether members have left or
-/// failed, user events, queries, and coordinates (docs/serf-protocol.md).
+/// failed, user events, queries, and coordinates (docs/internals/serf-protocol.md).
 ///
 /// A value without clock, sockets or system randomness. The driver (`NodeLoop`) hands in what
 /// memberlist reports (`memberJoined`, `memberUpdated`, `memberGone`), user messages (`receive`),
@@ -147,7 +147,8 @@ package enum SerfOutput: Equatable, Sendable {
     case queryEnded(QueryKey, silent: [MemberName])
 }
 
-/// The queues of messages to be gossiped, the most urgent first (docs/serf-protocol.md §18).
+/// The queues of messages to be gossiped, the most urgent first
+/// (docs/internals/serf-protocol.md §18).
 package enum SerfQueue: Int, Sendable, CaseIterable {
     case intents
     case queries

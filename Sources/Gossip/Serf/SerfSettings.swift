@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The settings of a `SerfParticipant`; the defaults are Serf's (docs/serf-protocol.md §20).
+/// The settings of a `SerfParticipant`; the defaults are Serf's
+/// (docs/internals/serf-protocol.md §20).
 package struct SerfSettings: Equatable, Sendable {
     /// How often the node gossips; queries wait the longer, the slower it is.
     package var gossipInterval: Duration = .milliseconds(200)
@@ -24,7 +25,7 @@ package struct SerfSettings: Equatable, Sendable {
     /// How often the node looks for what is to be forgotten.
     package var reapInterval: Duration = .seconds(15)
     /// Whether to treat leaves exactly as Serf's agents do, which can hide them, for tests
-    /// (docs/serf-protocol.md §9.4, §11).
+    /// (docs/internals/serf-protocol.md §9.4, §11).
     package var imitatesAgents = false
 
     package init() {}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Seals and opens the records of one connection of a lane (docs/lane-protocol.md §5).
+/// Seals and opens the records of one connection of a lane (docs/internals/lane-protocol.md §5).
 ///
 /// The cipher counts the records of each direction: a repeated or missing record is not opened.
 package protocol LaneCipher: Sendable {
@@ -19,7 +19,8 @@ package protocol LaneCipher: Sendable {
     mutating func open(_ record: UnsafeRawBufferPointer, into plaintext: inout [UInt8]) -> Bool
 }
 
-/// Derives the keys of a lane's connection from those of the cluster (docs/lane-protocol.md §5).
+/// Derives the keys of a lane's connection from those of the cluster
+/// (docs/internals/lane-protocol.md §5).
 ///
 /// A protocol, so that this target does not depend on cryptography.
 package protocol LaneKeys: Sendable {
@@ -42,7 +43,7 @@ package protocol LaneKeys: Sendable {
     ) -> (any LaneCipher)?
 }
 
-/// One end of a lane's connection (docs/lane-protocol.md §5).
+/// One end of a lane's connection (docs/internals/lane-protocol.md §5).
 package enum LaneSide: UInt8, Hashable, Sendable {
     case dialer = 0
     case acceptor = 1
@@ -50,8 +51,8 @@ package enum LaneSide: UInt8, Hashable, Sendable {
     package var other: Self { self == .dialer ? .acceptor : .dialer }
 }
 
-/// The first message of a lane in a stream: `0x70 | length(2) | content` (docs/lane-protocol.md
-/// §2).
+/// The first message of a lane in a stream: `0x70 | length(2) | content`
+/// (docs/internals/lane-protocol.md §2).
 ///
 /// The type is not part of memberlist's protocol, so it is no case of ``MessageType``.
 package enum LaneOpening {

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// Derives the keys of a lane's connections from a ring (docs/lane-protocol.md §5).
+/// Derives the keys of a lane's connections from a ring (docs/internals/lane-protocol.md §5).
 ///
 /// HKDF-SHA256 (RFC 5869) makes a key for AES-256-GCM from a cluster key of any length.
 ///
@@ -40,7 +40,7 @@ package struct KeyringLaneKeys: LaneKeys {
     }
 }
 
-/// Encrypts and decrypts the records of a lane's connection (docs/lane-protocol.md §5).
+/// Encrypts and decrypts the records of a lane's connection (docs/internals/lane-protocol.md §5).
 ///
 /// A record is `ciphertext | tag(16)`, in AES-256-GCM. Both sides count its nonce.
 struct RecordCipher: LaneCipher {
@@ -89,7 +89,8 @@ struct RecordCipher: LaneCipher {
     }
 }
 
-/// The key and the record counter of one direction of a connection (docs/lane-protocol.md §5).
+/// The key and the record counter of one direction of a connection
+/// (docs/internals/lane-protocol.md §5).
 ///
 /// The nonce of a record is the initial vector XOR the record's number (as RFC 8446 §5.3), so that
 /// each nonce is used once with a key. After 2^20 records, which are at most 2^32 blocks of AES,

@@ -125,7 +125,7 @@ import Testing
         let page = try await Self.page()
         var described: [String: (type: String, unit: String, labels: Set<String>, help: String)] =
             [:]
-        for line in try Self.text("docs/metrics.md").components(separatedBy: "\n") {
+        for line in try Self.text("docs/operate/metrics.md").components(separatedBy: "\n") {
             let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: [" "]) }
             guard cells.count == 5, cells[0].hasPrefix("`") else { continue }
             let name = cells[0].trimmingCharacters(in: ["`"])
@@ -141,7 +141,7 @@ import Testing
             let names = labels.sorted().map { "`\($0)`" }.joined(separator: ", ")
             let row = "| `\(family.name)` | \(family.type) | \(unit) | \(names) | \(family.help) |"
             let isDescribed = found.map { $0 == (family.type, unit, labels, family.help) } ?? false
-            #expect(isDescribed, "docs/metrics.md needs this row:\n\(row)")
+            #expect(isDescribed, "docs/operate/metrics.md needs this row:\n\(row)")
         }
     }
 

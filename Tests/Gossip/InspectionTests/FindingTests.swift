@@ -322,7 +322,8 @@ import Wire
     }
 
     @Test func `the page has a row for each finding`() throws {
-        let page = try String(contentsOf: Repository.file("docs/inspect.md"), encoding: .utf8)
+        let file = Repository.file("docs/operate/inspect.md")
+        let page = try String(contentsOf: file, encoding: .utf8)
         for code in FindingCode.codes(from: .outside) { #expect(page.contains("\n| `\(code)` | ")) }
     }
 }

@@ -30,7 +30,7 @@ import Wire
     }
 
     @Test func `a member of a Serf cluster says in a tag that it has lanes`() {
-        /// The metadata of a member with one tag (docs/serf-protocol.md §5).
+        /// The metadata of a member with one tag (docs/internals/serf-protocol.md §5).
         func version(_ name: String, _ value: String) -> UInt64? {
             let (name, value) = (Array(name.utf8), Array(value.utf8))
             let map = [0xFF, 0x81, 0xA0 | UInt8(name.count)] + name

@@ -9,7 +9,7 @@ import Testing
 @testable import Wire
 @testable import WireSecurity
 
-/// The bytes are those that docs/lane-protocol.md says, as another hand has made them.
+/// The bytes are those that docs/internals/lane-protocol.md says, as another hand has made them.
 @Suite(.scoped) struct LaneVectorTests {
     private static let vectors = LaneVectors.file
     private static let random = (dialer: UInt8(0xD1), acceptor: UInt8(0xAC))
@@ -186,7 +186,7 @@ import Testing
     }
 }
 
-/// What another hand has made of docs/lane-protocol.md: `Tests/Vectors/lanes.json`.
+/// What another hand has made of docs/internals/lane-protocol.md: `Tests/Vectors/lanes.json`.
 struct LaneVectors: Decodable {
     struct Frame: Decodable {
         let name: String
@@ -227,7 +227,8 @@ struct LaneVectors: Decodable {
     }
 }
 
-/// Keys and records are those that docs/lane-protocol.md §5 says, under each key of a connection.
+/// Keys and records are those that docs/internals/lane-protocol.md §5 says, under each key of a
+/// connection.
 @Suite(.scoped) struct RecordVectorTests {
     private static let vectors = LaneVectors.file
 

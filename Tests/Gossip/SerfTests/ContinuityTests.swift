@@ -7,7 +7,7 @@ import Wire
 
 @testable import Serf
 
-/// User events over a restart and a long absence: docs/serf-protocol.md §12.1.
+/// User events over a restart and a long absence: docs/internals/serf-protocol.md §12.1.
 @Suite(.scoped) struct ContinuityTests {
     private static let later = Instant.origin + .seconds(60)
 

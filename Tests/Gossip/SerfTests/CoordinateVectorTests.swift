@@ -8,7 +8,7 @@ import Wire
 
 @testable import Serf
 
-/// Replays coordinates.json: docs/serf-protocol.md §17.
+/// Replays coordinates.json: docs/internals/serf-protocol.md §17.
 @Suite(.scoped) struct CoordinateVectorTests {
     struct Step: Decodable {
         let accepted: Bool

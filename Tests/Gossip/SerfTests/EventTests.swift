@@ -8,7 +8,7 @@ import Wire
 
 @testable import Serf
 
-/// User events: docs/serf-protocol.md §12.
+/// User events: docs/internals/serf-protocol.md §12.
 @Suite(.scoped) struct EventTests {
     @Test func `an event above the limit is refused, and one below is not`() throws {
         var serf = Sample.participant()

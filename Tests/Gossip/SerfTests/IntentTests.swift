@@ -7,7 +7,7 @@ import Wire
 
 @testable import Serf
 
-/// Joining and leaving: docs/serf-protocol.md §7 to §11.
+/// Joining and leaving: docs/internals/serf-protocol.md §7 to §11.
 @Suite(.scoped) struct IntentTests {
     @Test func `a member that says so has left, and one that does not has failed`() {
         var serf = Sample.participant(knowing: 3)

@@ -7,7 +7,7 @@ import Wire
 
 @testable import Serf
 
-/// Replays messages.json and tags.json: docs/serf-protocol.md §3 to §5.
+/// Replays messages.json and tags.json: docs/internals/serf-protocol.md §3 to §5.
 @Suite(.scoped) struct MessageVectorTests {
     struct Case: Decodable {
         let versions: [String]
@@ -123,7 +123,7 @@ import Wire
     private static func text(_ value: some Structure) -> String { value.encoded(as: .state).hex }
 }
 
-/// Replays tags.json: docs/serf-protocol.md §5.
+/// Replays tags.json: docs/internals/serf-protocol.md §5.
 @Suite(.scoped) struct TagVectorTests {
     struct Case: Decodable {
         let versions: [String]

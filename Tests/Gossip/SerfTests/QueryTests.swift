@@ -7,7 +7,7 @@ import Wire
 
 @testable import Serf
 
-/// Queries and their answers: docs/serf-protocol.md §13 to §16.
+/// Queries and their answers: docs/internals/serf-protocol.md §13 to §16.
 @Suite(.scoped) struct QueryTests {
     private func answer(_ key: QueryKey, from number: Int, _ payload: [UInt8]?) -> [UInt8] {
         QueryResponse(to: key, from: Sample.name(number), payload: payload).encoded(as: .response)
@@ -161,7 +161,7 @@ import Wire
     }
 }
 
-/// Expressions of filters: docs/serf-protocol.md §13.2.
+/// Expressions of filters: docs/internals/serf-protocol.md §13.2.
 @Suite(.scoped) struct ExpressionTests {
     @Test(arguments: [
         ("", "x", true), ("b", "abc", true), ("^b", "abc", false), ("c$", "abc", true),

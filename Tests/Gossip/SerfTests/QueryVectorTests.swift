@@ -8,7 +8,7 @@ import Wire
 
 @testable import Serf
 
-/// Replays queries.json: docs/serf-protocol.md §13 to §16.
+/// Replays queries.json: docs/internals/serf-protocol.md §13 to §16.
 @Suite(.scoped) struct QueryVectorTests {
     static let cases = Vectors.cases("serf/queries", as: VectorValue.self)
 
@@ -193,7 +193,7 @@ import Wire
     }
 }
 
-/// Replays the internal queries of queries.json: docs/serf-protocol.md §14 to §16.
+/// Replays the internal queries of queries.json: docs/internals/serf-protocol.md §14 to §16.
 @Suite(.scoped) struct InternalQueryVectorTests {
     private static func cases(_ kind: String) -> [VectorValue] {
         QueryVectorTests.cases.filter { $0["kind"].text == kind }

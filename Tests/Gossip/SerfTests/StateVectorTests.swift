@@ -8,7 +8,7 @@ import Wire
 
 @testable import Serf
 
-/// Replays the scripts of state.json: docs/serf-protocol.md §6 to §13.
+/// Replays the scripts of state.json: docs/internals/serf-protocol.md §6 to §13.
 @Suite(.scoped) struct StateVectorTests {
     struct Script: Decodable {
         let kind: String

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Serf's messages in whole clusters: docs/serf-protocol.md §8 to §12.
+/// Serf's messages in whole clusters: docs/internals/serf-protocol.md §8 to §12.
 @Suite(.scoped) struct SerfClusterTests {
     private func settings(nodes: Int, loss: Double) -> ClusterSettings {
         var settings = ClusterSettings(nodes: nodes)

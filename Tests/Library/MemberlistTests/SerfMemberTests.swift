@@ -9,7 +9,7 @@ import Wire
 
 @testable import Memberlist
 
-/// A node as a member of a Serf cluster: docs/serf-protocol.md §21.
+/// A node as a member of a Serf cluster: docs/internals/serf-protocol.md §21.
 @Suite(.scoped) struct SerfMemberTests {
     /// What a node has told its application of Serf.
     private final class News: Sendable {

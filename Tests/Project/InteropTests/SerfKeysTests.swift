@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Keys and distances in one cluster with Serf agents (docs/serf-protocol.md §15, §17).
+/// Keys and distances in one cluster with Serf agents (docs/internals/serf-protocol.md §15, §17).
 @Suite(
     .scoped,
     .whenAsked,

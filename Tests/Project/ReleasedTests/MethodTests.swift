@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// Today's nodes and released ones understand each other's calls of the methods `pingd.*`
-/// (docs/lane-protocol.md §8).
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// `MixedCluster` compares the bytes. The tests cause the calls, and look at what each node has
 /// made of the recorded bytes.

@@ -10,10 +10,10 @@ import Testing
         let section: String
     }
 
-    private static let memberlist = "docs/memberlist-protocol.md"
-    private static let lanes = "docs/lane-protocol.md"
-    private static let serf = "docs/serf-protocol.md"
-    private static let transports = "docs/other-transports.md"
+    private static let memberlist = "docs/internals/memberlist-protocol.md"
+    private static let lanes = "docs/internals/lane-protocol.md"
+    private static let serf = "docs/internals/serf-protocol.md"
+    private static let transports = "docs/internals/other-transports.md"
 
     @Test func `every section of a protocol that is cited exists`() throws {
         let sections = [
@@ -40,8 +40,8 @@ import Testing
 
     @Test func `each section of a list is cited`() {
         let line =
-            "(protocol §5.7, §12), see docs/lane-protocol.md §4 to §6. RFC 9112 §99 "
-            + "docs/serf-protocol.md §13.2"
+            "(protocol §5.7, §12), see docs/internals/lane-protocol.md §4 to §6. RFC 9112 §99 "
+            + "docs/internals/serf-protocol.md §13.2"
         let expected = [
             Citation(page: Self.memberlist, section: "5.7"),
             Citation(page: Self.memberlist, section: "12"),
@@ -52,7 +52,8 @@ import Testing
         #expect(Self.citations(in: line[...]) == expected)
     }
 
-    /// The sections that a line cites, such as `protocol §5.2` and `docs/lane-protocol.md §2`.
+    /// The sections that a line cites, such as `protocol §5.2` and
+    /// `docs/internals/lane-protocol.md §2`.
     private static func citations(in line: Substring) -> [Citation] {
         let pattern =
             #/((?:\w+-)?protocol|spec|transports)(?:\.md)? (§[0-9.]+(?:(?:,| and| to) §[0-9.]+)*)/#

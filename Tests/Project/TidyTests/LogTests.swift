@@ -5,7 +5,7 @@ import Testing
 
 /// Whoever reads a log at night finds its words on a page.
 @Suite(.scoped) struct LogTests {
-    private static let page = "docs/operations.md"
+    private static let page = "docs/operate/operations.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 
     @Test func `the page of operations has every line above info, and no other`() throws {

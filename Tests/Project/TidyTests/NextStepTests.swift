@@ -5,7 +5,7 @@ import Testing
 
 /// Errors say what to do, in the sentence itself.
 ///
-/// `docs/errors.md` has the next step for each code of the API, and pingctl adds it to the
+/// `docs/operate/errors.md` has the next step for each code of the API, and pingctl adds it to the
 /// sentence; `ErrorPageTests` and pingctl's `NextStepTests` check that.
 @Suite(.scoped) struct NextStepTests {
     /// What a refused setting, option, field or parameter is reported with.

@@ -14,8 +14,8 @@ import Wire
 /// `GET /coordinates` and `GET /rtt`: how far members are from this node, and from each other.
 ///
 /// In a Serf cluster the members' coordinates tell the distance of any two
-/// (docs/serf-protocol.md §17). Elsewhere each node knows what it has measured, and other pingd
-/// nodes are asked for theirs.
+/// (docs/internals/serf-protocol.md §17). Elsewhere each node knows what it has measured, and other
+/// pingd nodes are asked for theirs.
 package struct DistancesRoute: Sendable {
     /// How long another member may take to answer.
     private static let timeout = Duration.seconds(5)

@@ -8,7 +8,8 @@ import Messaging
 package import Serf
 
 /// Lets other members list and change this node's keyring: by Serf's queries
-/// (docs/serf-protocol.md §15), and by calls over lanes (docs/lane-protocol.md §8).
+/// (docs/internals/serf-protocol.md §15), and by calls over lanes
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// Every member may do so, since each has the keys: `--http-allow` is for clients of the API. A
 /// node that refused would be cut off by the next change.

@@ -106,7 +106,7 @@ extension KeyringChange {
         return key
     }
 
-    /// Reads the body of a call of `pingd.keys` (docs/lane-protocol.md §8).
+    /// Reads the body of a call of `pingd.keys` (docs/internals/lane-protocol.md §8).
     init(call body: [UInt8]) throws(Problem) {
         let words = String(decoding: body, as: UTF8.self).split(separator: " ")
         switch (words.first, words.count) {

@@ -72,7 +72,7 @@ package final class KeyringEditor: Sendable {
     }
 
     /// Performs an operation of another member of a Serf cluster after all earlier orders, and
-    /// answers as Serf does (docs/serf-protocol.md §15).
+    /// answers as Serf does (docs/internals/serf-protocol.md §15).
     func perform(
         _ operation: KeyOperation,
         _ key: [UInt8],

@@ -94,7 +94,8 @@ package struct OwnMetadata: Equatable, Sendable {
     /// The depth that other nodes read (`MemberMetadata`).
     static let maximumDepth: Int = MemberMetadata.maximumDepth
 
-    /// Whether the metadata is written as Serf's tags, which are texts (docs/serf-protocol.md §5).
+    /// Whether the metadata is written as Serf's tags, which are texts
+    /// (docs/internals/serf-protocol.md §5).
     private let isForSerf: Bool
     package private(set) var tags: [JSONTree.Member] = []
     /// The value of the reserved tag.
@@ -198,8 +199,8 @@ package struct OwnMetadata: Equatable, Sendable {
 /// The reserved tag, with which pingd announces itself: `"pingd":{"v":1,"http":"host:port"}`, or in
 /// a Serf cluster `PingdTag`.
 ///
-/// `v` means that the node has lanes (docs/lane-protocol.md §1). `"tls":true` behind the address
-/// means https; older nodes ignore it.
+/// `v` means that the node has lanes (docs/internals/lane-protocol.md §1). `"tls":true` behind the
+/// address means https; older nodes ignore it.
 package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name

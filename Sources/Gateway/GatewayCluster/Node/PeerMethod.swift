@@ -4,7 +4,7 @@ package import GatewayRequests
 import LinkDiagnosis
 package import Memberlist
 
-/// The methods that pingd nodes call on each other (docs/lane-protocol.md §8).
+/// The methods that pingd nodes call on each other (docs/internals/lane-protocol.md §8).
 ///
 /// Their callee trusts the calling node: it believes the client's address in a relayed request, and
 /// the numbers of messages. So a method `pingd.*` is closed to clients without a permission here.

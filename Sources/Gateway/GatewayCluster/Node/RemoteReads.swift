@@ -95,7 +95,7 @@ package final class NodesRoute: Sendable {
 
 /// Answers what other members read of this node with the method `pingd.read`.
 ///
-/// The body of the call is the path and the query of a GET (docs/lane-protocol.md §8).
+/// The body of the call is the path and the query of a GET (docs/internals/lane-protocol.md §8).
 package struct NodeReads: Sendable {
     /// How much earlier than the caller gives up the answer must be there.
     private static let margin = Duration.milliseconds(500)

@@ -10,7 +10,7 @@ import Memberlist
 import TextForms
 
 /// What a member sees of its cluster, as it tells others with the method `pingd.view`
-/// (docs/lane-protocol.md §8).
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// It names only members in trouble. The names of all living ones follow if the asker knows others,
 /// which a digest shows.

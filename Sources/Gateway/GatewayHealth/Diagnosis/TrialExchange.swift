@@ -4,7 +4,7 @@ import GatewayCluster
 import LinkDiagnosis
 package import Memberlist
 
-/// Has members try their links, with the method `pingd.test` (docs/lane-protocol.md §8).
+/// Has members try their links, with the method `pingd.test` (docs/internals/lane-protocol.md §8).
 package struct TrialExchange: Sendable {
     let access: NodeAccess
 

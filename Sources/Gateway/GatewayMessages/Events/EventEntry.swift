@@ -2,7 +2,7 @@
 
 import Serf
 
-/// An entry in the numbered events of one run of a node (docs/lane-protocol.md §8).
+/// An entry in the numbered events of one run of a node (docs/internals/lane-protocol.md §8).
 ///
 /// Version 0.2.0 ignores all but `event`.
 enum EventEntry: Equatable, Sendable {

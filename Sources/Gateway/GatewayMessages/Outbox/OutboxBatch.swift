@@ -4,7 +4,7 @@ import Journal
 import Messaging
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
-/// (docs/lane-protocol.md §8).
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// It consists of the identity of the sender's journal (8 bytes), and for each message the number
 /// (8 bytes), the lengths of the topic (1 byte) and of the payload (3 bytes), the topic and the
@@ -107,7 +107,7 @@ struct BatchEnd: Equatable, Sendable {
     var token: UInt64 = 0
 }
 
-/// What precedes the batch in a `pingd.deliver-next` call (docs/lane-protocol.md §8).
+/// What precedes the batch in a `pingd.deliver-next` call (docs/internals/lane-protocol.md §8).
 struct NextBatchHeader: Equatable, Sendable {
     /// The length in bytes.
     static let length: Int = 24
@@ -142,7 +142,7 @@ struct NextBatchHeader: Equatable, Sendable {
 }
 
 /// The reply to a batch: what the recipient had before of the sender's outboxes
-/// (docs/lane-protocol.md §8).
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// It consists of the highest number of the batch's outbox (8 bytes), and of the identities of the
 /// sender's other outboxes (8 bytes each). Nodes of the first release reply with no bytes.

@@ -144,8 +144,8 @@ extension ContinuousClock.Instant {
     fileprivate var age: Double { duration(to: .now) / .milliseconds(1) }
 }
 
-/// The body of a `pingd.query` call (docs/lane-protocol.md §8): the length of the query's name in
-/// one byte, the name, and the payload.
+/// The body of a `pingd.query` call (docs/internals/lane-protocol.md §8): the length of the query's
+/// name in one byte, the name, and the payload.
 struct QueryMessage: Equatable, Sendable {
     var name: String
     var payload: [UInt8]

@@ -16,7 +16,7 @@ import Synchronization
 final class ProxyIngress: Sendable {
     /// Bytes of one body that may wait here and on the way to the member.
     static let window = 256 * 1024
-    /// Bytes that a call or a reply itself may carry (docs/lane-protocol.md §8).
+    /// Bytes that a call or a reply itself may carry (docs/internals/lane-protocol.md §8).
     static let callBytes = 64 * 1024 - 512
 
     private let client: StreamedExchange

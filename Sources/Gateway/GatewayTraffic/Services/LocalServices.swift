@@ -119,7 +119,7 @@ package final class LocalServices: Sendable {
         for service in former.services { service.proxy.stop() }
     }
 
-    /// Serves the method `pingd.service` on the node's thread (docs/lane-protocol.md §8).
+    /// Serves the method `pingd.service` on the node's thread (docs/internals/lane-protocol.md §8).
     package func take(_ call: IncomingCall) -> CallListener {
         guard let (name, frames) = ServiceCall.parts(of: call.body), let service = self[name],
             service.definition.speaksHTTP

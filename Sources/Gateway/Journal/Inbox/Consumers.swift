@@ -2,7 +2,7 @@
 
 import TextForms
 
-/// Named consumers of the inbox (docs/delivery.md); `Lease.swift` has what they work on.
+/// Named consumers of the inbox (docs/api/delivery.md); `Lease.swift` has what they work on.
 extension JournalOperation {
     /// Deletes a consumer and its leases; its dead letters stay.
     ///

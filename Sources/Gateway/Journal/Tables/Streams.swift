@@ -187,8 +187,8 @@ package struct StreamPosition: Equatable, Sendable {
 
 /// A sequence of numbered messages from one peer.
 package enum SenderStream: Hashable, Sendable {
-    /// A lane, named by the sender's life on it (docs/lane-protocol.md §3). A peer has one lane at
-    /// a time.
+    /// A lane, named by the sender's life on it (docs/internals/lane-protocol.md §3). A peer has
+    /// one lane at a time.
     case lane(high: UInt64, low: UInt64)
     /// An outbox, named by its identity (`OutboxIdentity`).
     case outbox(UInt64)

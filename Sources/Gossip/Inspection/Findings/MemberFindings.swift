@@ -5,7 +5,7 @@ import GatewayAPI
 import Reactor
 import Wire
 
-/// What the member tables show together (docs/other-transports.md §4.5).
+/// What the member tables show together (docs/internals/other-transports.md §4.5).
 struct MemberFindings {
     private let survey: ClusterSurvey
     private let confirmed: [Disagreement.Subject: Disagreement]

@@ -3,7 +3,7 @@
 package import Reactor
 import Wire
 
-/// Why a look brought no view (docs/other-transports.md §4.2).
+/// Why a look brought no view (docs/internals/other-transports.md §4.2).
 package enum LookFailure: Error, Hashable, Sendable {
     /// The address is outside the allowed networks, and was not asked.
     case notAllowed

@@ -52,7 +52,7 @@ package struct LookSettings: Sendable {
     var encryption: Encryption? { KeyringCipher(keyring).map { Encryption($0) } }
 }
 
-/// What carries memberlist's messages (docs/other-transports.md).
+/// What carries memberlist's messages (docs/internals/other-transports.md).
 package enum GossipTransport: String, CaseIterable, Sendable {
     /// memberlist's own: UDP and TCP.
     case plain

@@ -5,7 +5,7 @@ package import Reactor
 import Synchronization
 import Wire
 
-/// Asks members for their views without joining them (docs/other-transports.md §4).
+/// Asks members for their views without joining them (docs/internals/other-transports.md §4).
 ///
 /// `pingctl inspect` and pingd use it. Its sockets are on a thread of its own, which ends with it.
 package final class Inspector: Sendable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A partition or an owner in one of dskit's partition rings (docs/other-transports.md §2.3).
+/// A partition or an owner in one of dskit's partition rings
+/// (docs/internals/other-transports.md §2.3).
 ///
 /// dskit merges the two kinds one by one, so they are compared one by one too.
 package struct PartitionEntry: Equatable, Sendable {

@@ -3,7 +3,8 @@
 import Serf
 package import Wire
 
-/// What a program adds to its member table in a push/pull (docs/other-transports.md §4.4).
+/// What a program adds to its member table in a push/pull
+/// (docs/internals/other-transports.md §4.4).
 package struct ProgramState: Equatable, Sendable {
     /// Which program's encoding the state has.
     package enum Format: Sendable {

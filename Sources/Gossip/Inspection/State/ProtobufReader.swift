@@ -2,7 +2,8 @@
 
 import Wire
 
-/// Reads the fields of one protobuf message, without copying (docs/other-transports.md §1).
+/// Reads the fields of one protobuf message, without copying
+/// (docs/internals/other-transports.md §1).
 ///
 /// The reader never descends by itself, so the code that calls it sets the depth.
 struct ProtobufReader {

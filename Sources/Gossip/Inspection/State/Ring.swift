@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One entry of a ring of Grafana's dskit (docs/other-transports.md §2.3).
+/// One entry of a ring of Grafana's dskit (docs/internals/other-transports.md §2.3).
 package struct RingInstance: Equatable, Sendable {
     /// The names of the states, by their numbers; the last is Cortex's.
     private static let states: [String] = [
@@ -86,7 +86,7 @@ extension [RingInstance] {
     }
 }
 
-/// dskit's state: pairs of a key and a value (docs/other-transports.md §2.2).
+/// dskit's state: pairs of a key and a value (docs/internals/other-transports.md §2.2).
 extension ProgramState {
     mutating func readPairs(_ state: UnsafeRawBufferPointer) throws(StateError) {
         var (reader, limits) = (ProtobufReader(state), StateLimits())

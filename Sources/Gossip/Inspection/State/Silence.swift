@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A silence of Alertmanager (docs/other-transports.md §3.2).
+/// A silence of Alertmanager (docs/internals/other-transports.md §3.2).
 package struct Silence: Equatable, Sendable {
     /// The key of the silences in Alertmanager's state.
     static let key: String = "sil"

@@ -16,7 +16,7 @@ package struct LinkResults: Equatable, Sendable {
 /// Arranges indirect pings so that each pair is tested, and no member is twice in one round.
 ///
 /// Only members that list each other as alive are paired: a ping carries broadcasts, which would
-/// merge two clusters (docs/other-transports.md §4.3).
+/// merge two clusters (docs/internals/other-transports.md §4.3).
 struct LinkSchedule {
     private struct Test {
         var relay: Int

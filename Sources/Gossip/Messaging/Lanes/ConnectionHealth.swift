@@ -2,7 +2,7 @@
 
 import Determinism
 
-/// Notices that an open connection leaves work unanswered (docs/lane-protocol.md §9).
+/// Notices that an open connection leaves work unanswered (docs/internals/lane-protocol.md §9).
 ///
 /// A stall only makes the lane dial. The connection stays until another one has opened, so a wrong
 /// verdict loses nothing.

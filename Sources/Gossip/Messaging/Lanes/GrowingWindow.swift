@@ -2,7 +2,8 @@
 
 import Determinism
 
-/// Sizes a window at twice the bytes that pass in one round trip (docs/lane-protocol.md §8).
+/// Sizes a window at twice the bytes that pass in one round trip
+/// (docs/internals/lane-protocol.md §8).
 ///
 /// While the window is what limits a transfer, it doubles in each round trip. Once the link or the
 /// reader does, the data of one further round trip waits, and other calls wait no longer than that.

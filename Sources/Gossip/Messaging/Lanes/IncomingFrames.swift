@@ -2,7 +2,8 @@
 
 import DequeModule
 
-/// How far the peer's numbered frames have been received and accepted (docs/lane-protocol.md §7).
+/// How far the peer's numbered frames have been received and accepted
+/// (docs/internals/lane-protocol.md §7).
 ///
 /// A frame is accepted when every earlier one is and, if it belongs to a message, when the
 /// application holds that message.

@@ -2,7 +2,7 @@
 
 package import Determinism
 
-/// Calls, replies and their bodies (docs/lane-protocol.md §8).
+/// Calls, replies and their bodies (docs/internals/lane-protocol.md §8).
 extension Lane {
     /// Calls a method of the peer, whose name has 1 to 255 bytes.
     ///
@@ -253,7 +253,7 @@ extension Lane {
     }
 }
 
-/// The state of a call in either direction (docs/lane-protocol.md §8).
+/// The state of a call in either direction (docs/internals/lane-protocol.md §8).
 struct LaneCallState: Equatable, Sendable {
     /// The streamed body that this node sends.
     struct Sending: Equatable, Sendable {

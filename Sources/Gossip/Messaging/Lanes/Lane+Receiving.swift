@@ -2,7 +2,7 @@
 
 import Determinism
 
-/// Handles the frames of the peer (docs/lane-protocol.md §6 to §8).
+/// Handles the frames of the peer (docs/internals/lane-protocol.md §6 to §8).
 extension Lane {
     /// Handles a numbered frame, whose `content` begins with its number.
     mutating func receive(

@@ -3,7 +3,7 @@
 import Determinism
 import Wire
 
-/// Moves a lane to a new connection (docs/lane-protocol.md §3).
+/// Moves a lane to a new connection (docs/internals/lane-protocol.md §3).
 extension Lane {
     /// Returns the hello of this node: a dialer's, or the answer to `peer`.
     func hello(

@@ -4,7 +4,7 @@ package import Determinism
 package import Wire
 
 /// One node's side of a lane: the messages and calls between two nodes that are not complete yet
-/// (docs/lane-protocol.md).
+/// (docs/internals/lane-protocol.md).
 ///
 /// `PeerLane` in `Memberlist` drives a lane. A lane outlives its connections. It uses one at a
 /// time, each a `LaneConnection`. Messages arrive in order, and each once unless a node restarts.
@@ -261,7 +261,7 @@ extension Lane {
     }
 }
 
-/// Identifies a message among all messages of one sender (docs/lane-protocol.md §3).
+/// Identifies a message among all messages of one sender (docs/internals/lane-protocol.md §3).
 package struct LanePosition: Hashable, Sendable {
     /// The sender's epoch when it sent the message.
     package let epoch: LaneEpoch
@@ -277,7 +277,7 @@ package struct LanePosition: Hashable, Sendable {
 /// The 16 random bytes that name one uninterrupted memory of a lane.
 ///
 /// A node begins a new epoch when it restarts, or when it has dropped the lane. The description of
-/// the protocol calls it a life (docs/lane-protocol.md §3).
+/// the protocol calls it a life (docs/internals/lane-protocol.md §3).
 package struct LaneEpoch: Hashable, Sendable {
     package static let byteCount = 16
     /// Stands for an unknown epoch.

@@ -5,7 +5,7 @@ import JSONText
 import Serf
 package import Wire
 
-/// Chooses the members to which messages go over a lane (docs/lane-protocol.md §1).
+/// Chooses the members to which messages go over a lane (docs/internals/lane-protocol.md §1).
 ///
 /// After a refusal, messages to the member go over streams for a while. A hang-up is no refusal: a
 /// TCP forwarder hangs up while its member is away, and would accept and lose every stream. Only a
@@ -137,7 +137,7 @@ package struct LaneChoice: Equatable, Sendable {
 }
 
 /// A member's announcement in its metadata that it has lanes: `"pingd":{"v":1}`, or in a Serf
-/// cluster the tag `pingd=1` (docs/lane-protocol.md §1).
+/// cluster the tag `pingd=1` (docs/internals/lane-protocol.md §1).
 package struct LaneCapability: Equatable, Sendable {
     /// Arrays and objects within each other; deeper metadata announces nothing.
     private static let maximumDepth = 16

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// The reason in a close frame or in a refusal (docs/lane-protocol.md §10).
+/// The reason in a close frame or in a refusal (docs/internals/lane-protocol.md §10).
 ///
 /// Later versions may add codes. An unknown code has the same effect as any other.
 package struct LaneCode: RawRepresentable, Error, Hashable, Sendable {
@@ -70,7 +70,7 @@ package struct LaneCode: RawRepresentable, Error, Hashable, Sendable {
     package var reason: String { Self.reasons[rawValue] ?? "code-\(rawValue)" }
 }
 
-/// The result of a call, or the reason why it was given up (docs/lane-protocol.md §10).
+/// The result of a call, or the reason why it was given up (docs/internals/lane-protocol.md §10).
 ///
 /// Later versions may add statuses. An unknown status is a failure.
 package struct LaneStatus: RawRepresentable, Hashable, Sendable {
@@ -147,7 +147,8 @@ package enum LaneEnd: Hashable, Sendable {
     }
 }
 
-/// A violation of the protocol by the peer, which ends the connection (docs/lane-protocol.md §10).
+/// A violation of the protocol by the peer, which ends the connection
+/// (docs/internals/lane-protocol.md §10).
 package enum LaneFault: Error, Hashable, Sendable {
     /// The answer to the dialer's hello cannot be read.
     case stream(StreamError)

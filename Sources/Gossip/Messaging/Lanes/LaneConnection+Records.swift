@@ -5,7 +5,7 @@ import Wire
 
 // MARK: - Receiving
 
-/// Reads records and their frames (docs/lane-protocol.md §4, §6).
+/// Reads records and their frames (docs/internals/lane-protocol.md §4, §6).
 extension LaneConnection {
     /// Handles every complete record.
     ///
@@ -138,7 +138,7 @@ extension LaneConnection {
 
 // MARK: - Sending
 
-/// Writes records and their frames (docs/lane-protocol.md §4, §6).
+/// Writes records and their frames (docs/internals/lane-protocol.md §4, §6).
 extension LaneConnection {
     /// Bytes of a control frame with one number, and of a credit frame, which has two.
     private static let (controlFrameBytes, creditFrameBytes) = (12, 20)

@@ -3,8 +3,8 @@
 package import Determinism
 package import Wire
 
-/// The state machine of one connection of a lane, without its socket (docs/lane-protocol.md §2 to
-/// §6).
+/// The state machine of one connection of a lane, without its socket
+/// (docs/internals/lane-protocol.md §2 to §6).
 ///
 /// Every function gets the lane, and returns events for the driver, `LaneSocket` in `Memberlist`.
 /// When the driver has handled them, it calls `fill(from:at:)`, writes the bytes of

@@ -3,7 +3,7 @@
 package import Determinism
 package import Wire
 
-/// Decides when a lane dials, and by which routes (docs/lane-protocol.md §3).
+/// Decides when a lane dials, and by which routes (docs/internals/lane-protocol.md §3).
 ///
 /// A *round* begins with a direct dial. While that does not connect, the peer is asked to dial, and
 /// then relays are tried. The dials of a round race, and the first that opens carries the lane.

@@ -32,7 +32,7 @@ package enum LaneEvent: Equatable, Sendable {
     case ended(LaneConnectionID, LaneEnd)
 }
 
-/// A call by the peer (docs/lane-protocol.md §8).
+/// A call by the peer (docs/internals/lane-protocol.md §8).
 package struct LaneCall: Equatable, Sendable {
     package let number: UInt64
     package let method: String
@@ -44,7 +44,7 @@ package struct LaneCall: Equatable, Sendable {
     package let budget: Duration?
 }
 
-/// The peer's reply to a call (docs/lane-protocol.md §8).
+/// The peer's reply to a call (docs/internals/lane-protocol.md §8).
 package struct LaneReply: Equatable, Sendable {
     package let number: UInt64
     package let status: LaneStatus
@@ -54,7 +54,7 @@ package struct LaneReply: Equatable, Sendable {
     package let isStreamed: Bool
 }
 
-/// Identifies a call on a lane (docs/lane-protocol.md §8).
+/// Identifies a call on a lane (docs/internals/lane-protocol.md §8).
 package enum LaneCallID: Hashable, Sendable {
     /// A call by this node, with its number.
     case ours(UInt64)

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// The first message of each side on a connection of a lane (docs/lane-protocol.md §2).
+/// The first message of each side on a connection of a lane (docs/internals/lane-protocol.md §2).
 package enum LaneHandshake: Equatable, Sendable {
     case hello(LaneHello)
     /// The answer of an acceptor that refuses the lane.
@@ -41,7 +41,7 @@ package enum LaneHandshake: Equatable, Sendable {
     }
 }
 
-/// The refusal of a lane (docs/lane-protocol.md §2).
+/// The refusal of a lane (docs/internals/lane-protocol.md §2).
 package struct LaneRefusal: Equatable, Sendable {
     package var code: LaneCode
     /// The random bytes of the refused hello.
@@ -50,7 +50,8 @@ package struct LaneRefusal: Equatable, Sendable {
     package var words: String
 }
 
-/// A side's description of itself at the start of a connection (docs/lane-protocol.md §2).
+/// A side's description of itself at the start of a connection
+/// (docs/internals/lane-protocol.md §2).
 package struct LaneHello: Equatable, Sendable {
     /// The protocol versions of this node.
     static let versions: ClosedRange<UInt8> = 1...1
@@ -202,7 +203,7 @@ extension [UInt8] {
     }
 }
 
-/// The label and the encryption around handshake messages (docs/lane-protocol.md §5).
+/// The label and the encryption around handshake messages (docs/internals/lane-protocol.md §5).
 ///
 /// With keys, handshakes are always encrypted, even if `verifyOutgoing` is off.
 package struct LaneFraming: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The limits of the lane protocol (docs/lane-protocol.md §2, §4, §6).
+/// The limits of the lane protocol (docs/internals/lane-protocol.md §2, §4, §6).
 package enum LaneLimits {
     /// Bytes of application data in one frame.
     package static let pieceBytes = 64 << 10
@@ -43,7 +43,7 @@ package enum LaneLimits {
     )
 }
 
-/// How much a receiver allows its peer to have under way (docs/lane-protocol.md §2).
+/// How much a receiver allows its peer to have under way (docs/internals/lane-protocol.md §2).
 ///
 /// A receiver never changes its window.
 package struct LaneWindow: Equatable, Sendable {
@@ -74,7 +74,7 @@ package struct LaneWindow: Equatable, Sendable {
 }
 
 /// The limits and times of this node's lanes, which the protocol does not fix
-/// (docs/lane-protocol.md §11).
+/// (docs/internals/lane-protocol.md §11).
 package struct LaneSettings: Equatable, Sendable {
     /// The window of this node, granted to every peer.
     package var grants = LaneWindow()

@@ -2,7 +2,8 @@
 
 import DequeModule
 
-/// The numbered frames that the peer has not acknowledged, in order (docs/lane-protocol.md §7).
+/// The numbered frames that the peer has not acknowledged, in order
+/// (docs/internals/lane-protocol.md §7).
 ///
 ///     first ≤ cursor ≤ unwritten ≤ next
 ///
@@ -181,7 +182,7 @@ struct OutgoingFrames: Equatable, Sendable {
     }
 }
 
-/// A numbered frame to the peer (docs/lane-protocol.md §6).
+/// A numbered frame to the peer (docs/internals/lane-protocol.md §6).
 struct OutgoingFrame: Equatable, Sendable {
     /// Bytes of the type, the length and the number.
     static let headBytes = 12
@@ -258,7 +259,7 @@ struct OutgoingFrame: Equatable, Sendable {
     }
 }
 
-/// The first byte of a frame (docs/lane-protocol.md §6).
+/// The first byte of a frame (docs/internals/lane-protocol.md §6).
 package enum LaneFrameType: UInt8, Hashable, Sendable {
     case acknowledgement = 0x01
     case credit = 0x02
@@ -295,7 +296,7 @@ package enum LaneFrameType: UInt8, Hashable, Sendable {
     }
 }
 
-/// The `flags` field of a call's frame (docs/lane-protocol.md §8).
+/// The `flags` field of a call's frame (docs/internals/lane-protocol.md §8).
 enum LaneFlags {
     /// Says in a call or a reply that more of the body follows, and in a body that it ends here.
     static let stream: UInt8 = 1

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a pingd node says of itself in a tag of its Serf cluster, such as `pingd=1@10.0.0.5:8946`
-/// (docs/lane-protocol.md §1).
+/// (docs/internals/lane-protocol.md §1).
 ///
 /// Before the `@` stands the version of lanes, 0 for a node without them, and behind it the address
 /// of the HTTP API, if others reach it; with TLS it begins with `https://`. The value has no comma,

@@ -3,7 +3,7 @@
 package import Wire
 
 /// A member's place in a space where distances are round trips, in seconds
-/// (docs/serf-protocol.md §17).
+/// (docs/internals/serf-protocol.md §17).
 ///
 /// Vivaldi of Dabek, Cox, Kaashoek and Morris (2004), with a height for the way to the network.
 package struct Coordinate: Structure {

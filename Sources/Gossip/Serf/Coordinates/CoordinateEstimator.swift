@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// Finds this node's coordinate from round trips to others (docs/serf-protocol.md §17).
+/// Finds this node's coordinate from round trips to others (docs/internals/serf-protocol.md §17).
 package struct CoordinateEstimator: Sendable {
     private static let threshold = 1e-6
     /// How far one observation may move the coordinate, and change its error.

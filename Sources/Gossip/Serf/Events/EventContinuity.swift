@@ -5,7 +5,7 @@ import Determinism
 /// Decides which user events are from before the node's start, and notices those that it misses.
 ///
 /// Every state in a push/pull has the newest events. A node that has restarted must not deliver
-/// them again (docs/serf-protocol.md §12.1).
+/// them again (docs/internals/serf-protocol.md §12.1).
 struct EventContinuity: Sendable {
     /// What the node knows of the events before its start.
     private enum Past: Equatable, Sendable {

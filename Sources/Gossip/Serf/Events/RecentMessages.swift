@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Remembers the messages of the last Lamport times, so that each is handled once
-/// (docs/serf-protocol.md §12, §13.3).
+/// (docs/internals/serf-protocol.md §12, §13.3).
 ///
 /// Each time has a slot, `time` modulo the number of slots; a newer time takes the slot over.
 struct RecentMessages<Content: Hashable & Sendable>: Sendable {

@@ -3,7 +3,7 @@
 package import Determinism
 package import Wire
 
-/// User events, each delivered once (docs/serf-protocol.md §12).
+/// User events, each delivered once (docs/internals/serf-protocol.md §12).
 extension SerfParticipant {
     /// Keeps events from being delivered again after a restart, and reports those that are missed.
     ///

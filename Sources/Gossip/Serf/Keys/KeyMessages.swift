@@ -3,7 +3,8 @@
 import JSONText
 package import Wire
 
-/// What an internal query wants to be done with the keyring (docs/serf-protocol.md §14, §15).
+/// What an internal query wants to be done with the keyring
+/// (docs/internals/serf-protocol.md §14, §15).
 package enum KeyOperation: String, Sendable, CaseIterable {
     case install = "_serf_install-key"
     case use = "_serf_use-key"
@@ -53,7 +54,7 @@ package enum KeyOperation: String, Sendable, CaseIterable {
     }
 }
 
-/// The key in an internal query (docs/serf-protocol.md §4, type 7).
+/// The key in an internal query (docs/internals/serf-protocol.md §4, type 7).
 package struct KeyRequest: Equatable, Structure {
     package var key: [UInt8] = []
 
@@ -73,7 +74,7 @@ package struct KeyRequest: Equatable, Structure {
     }
 }
 
-/// A member's answer to an operation on keys (docs/serf-protocol.md §4, type 8).
+/// A member's answer to an operation on keys (docs/internals/serf-protocol.md §4, type 8).
 package struct KeyResponse: Equatable, Structure {
     package var succeeded = true
     /// Why it failed, or a remark; Serf's tools show it.

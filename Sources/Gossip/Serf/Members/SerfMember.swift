@@ -3,7 +3,7 @@
 package import Determinism
 package import Wire
 
-/// A member as Serf knows it (docs/serf-protocol.md §7).
+/// A member as Serf knows it (docs/internals/serf-protocol.md §7).
 package struct SerfMember: Equatable, Sendable {
     /// What the member last said of itself.
     package internal(set) var announcement: Alive
@@ -50,7 +50,7 @@ package enum SerfChange: Equatable, Sendable {
     case reaped(SerfMember)
 }
 
-/// A member in the answer to `_serf_conflict` (docs/serf-protocol.md §4, type 6).
+/// A member in the answer to `_serf_conflict` (docs/internals/serf-protocol.md §4, type 6).
 package struct MemberRecord: Equatable, Structure {
     package var name: MemberName = ""
     package var endpoint = Endpoint(address: .none, port: 0)
@@ -115,7 +115,7 @@ package struct MemberRecord: Equatable, Structure {
     }
 }
 
-/// The vote about a name that two nodes have (docs/serf-protocol.md §16).
+/// The vote about a name that two nodes have (docs/internals/serf-protocol.md §16).
 package struct ConflictVote: Equatable, Sendable {
     /// Answers that could be read.
     package private(set) var votes = 0

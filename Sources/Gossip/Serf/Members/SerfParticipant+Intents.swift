@@ -3,12 +3,12 @@
 package import Determinism
 package import Wire
 
-/// Joining, leaving and forcing others to leave (docs/serf-protocol.md §8, §9).
+/// Joining, leaving and forcing others to leave (docs/internals/serf-protocol.md §8, §9).
 extension SerfParticipant {
     // MARK: This node
 
     /// Tells the others that this node is back, after it has joined; they may remember that it left
-    /// (docs/serf-protocol.md §9.1).
+    /// (docs/internals/serf-protocol.md §9.1).
     package mutating func announceJoin(at now: Instant) -> [SerfOutput] {
         // A join intent would cancel the leave, and the others would take it for a failure.
         guard !isLeaving else { return [] }
@@ -28,7 +28,7 @@ extension SerfParticipant {
     }
 
     /// Tells everybody that a failed member has left, and, with `prune`, to forget it
-    /// (docs/serf-protocol.md §9.3).
+    /// (docs/internals/serf-protocol.md §9.3).
     ///
     /// A member that is alive refutes this.
     package mutating func forceLeave(
@@ -45,7 +45,7 @@ extension SerfParticipant {
     }
 
     /// Repeats the leave intent of a member that has just left, for those that ignored or missed
-    /// the first one and take the leave for a failure (docs/serf-protocol.md §9.4).
+    /// the first one and take the leave for a failure (docs/internals/serf-protocol.md §9.4).
     ///
     /// Every pingd node sends the same bytes, and members pass them on once.
     mutating func repeatLeave(of member: SerfMember, at now: Instant) {
@@ -123,7 +123,7 @@ extension SerfParticipant {
     }
 }
 
-/// The latest intent about a member that is not known yet (docs/serf-protocol.md §7).
+/// The latest intent about a member that is not known yet (docs/internals/serf-protocol.md §7).
 struct EarlyIntent: Equatable, Sendable {
     let isLeave: Bool
     let time: UInt64

@@ -3,7 +3,7 @@
 package import Determinism
 package import Wire
 
-/// Follows what memberlist reports (docs/serf-protocol.md §7, §10).
+/// Follows what memberlist reports (docs/internals/serf-protocol.md §7, §10).
 extension SerfParticipant {
     /// memberlist has reported a join: a new member, or one that was gone.
     package mutating func memberJoined(_ announcement: Alive, at now: Instant) -> [SerfOutput] {

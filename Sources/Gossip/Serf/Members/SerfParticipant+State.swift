@@ -3,7 +3,7 @@
 package import Determinism
 import Wire
 
-/// Serf's part of a push/pull (docs/serf-protocol.md §11).
+/// Serf's part of a push/pull (docs/internals/serf-protocol.md §11).
 extension SerfParticipant {
     /// The user state to send in every push/pull, in both directions.
     package var userState: [UInt8] { state.encoded }

@@ -2,7 +2,7 @@
 
 import Wire
 
-/// A member's tags, as Serf writes them into the metadata (docs/serf-protocol.md §5).
+/// A member's tags, as Serf writes them into the metadata (docs/internals/serf-protocol.md §5).
 package enum Tags {
     /// The first byte of metadata that has tags; other metadata is the value of the tag `role`.
     private static let mark: UInt8 = 0xFF

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// What Serf adds to each push/pull (docs/serf-protocol.md §11).
+/// What Serf adds to each push/pull (docs/internals/serf-protocol.md §11).
 package struct ExchangedState: Structure {
     /// The sender's clocks: of members, events and queries.
     package var memberTime: UInt64 = 0

@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// A question to the members that the filters match (docs/serf-protocol.md §4, type 4).
+/// A question to the members that the filters match (docs/internals/serf-protocol.md §4, type 4).
 package struct GossipQuery: Hashable, Structure {
     package var time: UInt64 = 0
     package var id: UInt32 = 0
@@ -77,7 +77,8 @@ package struct QueryKey: Hashable, Sendable {
     }
 }
 
-/// The acknowledgement of a query, or the answer to it (docs/serf-protocol.md §4, type 5).
+/// The acknowledgement of a query, or the answer to it (docs/internals/serf-protocol.md §4, type
+/// 5).
 package struct QueryResponse: Hashable, Structure {
     package var time: UInt64 = 0
     package var id: UInt32 = 0
@@ -136,7 +137,7 @@ package struct QueryResponse: Hashable, Structure {
     }
 }
 
-/// A response that another member is to hand on (docs/serf-protocol.md §4, type 9).
+/// A response that another member is to hand on (docs/internals/serf-protocol.md §4, type 9).
 package struct Relay: Hashable, Sendable {
     package var header: RelayHeader
     /// A whole message with its type byte.

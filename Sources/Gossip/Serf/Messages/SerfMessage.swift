@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// A message that Serf sends as a user message of memberlist (docs/serf-protocol.md §4).
+/// A message that Serf sends as a user message of memberlist (docs/internals/serf-protocol.md §4).
 package enum SerfMessage: Equatable, Sendable {
     case leave(LeaveIntent)
     case join(JoinIntent)
@@ -33,7 +33,7 @@ package enum SerfMessage: Equatable, Sendable {
     }
 }
 
-/// The first byte of each of Serf's messages (docs/serf-protocol.md §4).
+/// The first byte of each of Serf's messages (docs/internals/serf-protocol.md §4).
 package enum MessageKind: UInt8, Sendable, CaseIterable {
     case leave = 0
     case join = 1
@@ -82,7 +82,7 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     case badCoordinate = "bad-coordinate"
 }
 
-/// A member leaves, or is said to have left (docs/serf-protocol.md §4, type 0).
+/// A member leaves, or is said to have left (docs/internals/serf-protocol.md §4, type 0).
 package struct LeaveIntent: Hashable, Structure {
     package var time: UInt64 = 0
     package var node: MemberName = ""
@@ -119,7 +119,7 @@ package struct LeaveIntent: Hashable, Structure {
     }
 }
 
-/// A member is back, or refutes a leave intent (docs/serf-protocol.md §4, type 1).
+/// A member is back, or refutes a leave intent (docs/internals/serf-protocol.md §4, type 1).
 package struct JoinIntent: Hashable, Structure {
     package var time: UInt64 = 0
     package var node: MemberName = ""
@@ -151,7 +151,7 @@ package struct JoinIntent: Hashable, Structure {
     }
 }
 
-/// An application's event for everybody (docs/serf-protocol.md §4, type 3).
+/// An application's event for everybody (docs/internals/serf-protocol.md §4, type 3).
 package struct UserEvent: Hashable, Structure {
     package var time: UInt64 = 0
     /// Compared byte by byte, like the name of a member.

@@ -3,7 +3,7 @@
 package import Wire
 
 /// A structure of Serf's messages: a map whose keys are sorted on the wire
-/// (docs/serf-protocol.md §3).
+/// (docs/internals/serf-protocol.md §3).
 package protocol Structure: Equatable, Sendable {
     /// All fields zero: the values of fields that are not sent.
     init()

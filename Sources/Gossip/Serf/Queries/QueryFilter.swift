@@ -2,7 +2,7 @@
 
 package import Wire
 
-/// Chooses the members that answer a query (docs/serf-protocol.md §13.2).
+/// Chooses the members that answer a query (docs/internals/serf-protocol.md §13.2).
 package enum QueryFilter: Equatable, Sendable {
     case names([MemberName])
     /// Matches if the expression is found anywhere in the value of the tag.

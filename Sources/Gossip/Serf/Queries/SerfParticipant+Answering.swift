@@ -3,7 +3,8 @@
 package import Determinism
 import Wire
 
-/// Queries of other members, and this node's answers (docs/serf-protocol.md §13.3 to §15).
+/// Queries of other members, and this node's answers
+/// (docs/internals/serf-protocol.md §13.3 to §15).
 extension SerfParticipant {
     /// Passes a query on, acknowledges it, and hands it to the application; throws if it is not
     /// new.
@@ -162,7 +163,7 @@ extension SerfParticipant {
     }
 
     /// Also sends a response over as many other members as the query wants
-    /// (docs/serf-protocol.md §13.5).
+    /// (docs/internals/serf-protocol.md §13.5).
     private mutating func relay(_ message: [UInt8], for query: GossipQuery) {
         let factor = Int(query.relayFactor)
         guard factor > 0, table.count > factor else { return }
@@ -187,7 +188,8 @@ extension SerfParticipant {
     }
 }
 
-/// Queries of Serf itself (docs/serf-protocol.md §14); those about keys are in `KeyOperation`.
+/// Queries of Serf itself (docs/internals/serf-protocol.md §14); those about keys are in
+/// `KeyOperation`.
 enum InternalQuery {
     static let prefix = "_serf_"
     static let ping: MemberName = "_serf_ping"

@@ -3,7 +3,7 @@
 package import Determinism
 package import Wire
 
-/// Queries of this node, and what comes back (docs/serf-protocol.md §13.1, §13.6).
+/// Queries of this node, and what comes back (docs/internals/serf-protocol.md §13.1, §13.6).
 extension SerfParticipant {
     /// How long a query runs if nobody says otherwise: longer in a larger cluster.
     package var queryTimeout: Duration {

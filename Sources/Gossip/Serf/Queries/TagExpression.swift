@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A regular expression in the syntax of RE2, found in time that grows with the text only
-/// (docs/serf-protocol.md §13.2).
+/// (docs/internals/serf-protocol.md §13.2).
 ///
 /// Expressions come from the network, and a backtracking engine could be kept busy for hours. This
 /// one follows all alternatives at once, as in Thompson's "Regular Expression Search Algorithm"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decompresses snappy's block format (docs/other-transports.md §1).
+/// Decompresses snappy's block format (docs/internals/other-transports.md §1).
 ///
 /// Grafana's dskit compresses rings with it, and may compress frames.
 package enum Snappy {

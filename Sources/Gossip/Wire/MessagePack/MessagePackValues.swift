@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Values that memberlist's own messages do not have, and Serf's do (docs/serf-protocol.md §3).
+/// Values that memberlist's own messages do not have, and Serf's do
+/// (docs/internals/serf-protocol.md §3).
 extension MessagePackReader {
     /// The offset of the next value.
     package var offset: Int { cursor.offset }

@@ -73,8 +73,8 @@ package enum StreamFrame: Hashable, Sendable {
     case ack(Ack)
     /// Why the acceptor could not read the request, for people.
     case error(String)
-    /// The content of a lane's opening, from either side (docs/lane-protocol.md §2); not in
-    /// memberlist.
+    /// The content of a lane's opening, from either side (docs/internals/lane-protocol.md §2); not
+    /// in memberlist.
     case lane([UInt8])
 
     /// The first byte; `nil` for a lane's opening, whose type is not memberlist's.

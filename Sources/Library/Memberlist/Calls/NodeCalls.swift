@@ -7,7 +7,7 @@ import Reactor
 import Synchronization
 import Wire
 
-/// The calls by and to a node (docs/lane-protocol.md §8), on the node's thread.
+/// The calls by and to a node (docs/internals/lane-protocol.md §8), on the node's thread.
 final class NodeCalls {
     private unowned let node: NodeLoop
     let loop: EventLoop

@@ -91,7 +91,7 @@ final class LinkTester {
     }
 }
 
-/// One trial: pings over UDP, small and large, and two pings over TCP (docs/findings.md).
+/// One trial: pings over UDP, small and large, and two pings over TCP (docs/operate/findings.md).
 private final class RunningTrial {
     /// Requests that may wait for one trial.
     private static let waiterLimit: Int = 256

@@ -10,7 +10,7 @@ import Wire
 /// Pings members over a stream after they have hung up on a lane's opening.
 ///
 /// A program without lanes answers the ping; a TCP forwarder without its member hangs up again.
-/// `LaneChoice` gets the results (docs/lane-protocol.md §1).
+/// `LaneChoice` gets the results (docs/internals/lane-protocol.md §1).
 final class LaneChecks {
     private static let timeout: Duration = .seconds(5)
 

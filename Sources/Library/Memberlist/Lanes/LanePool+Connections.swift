@@ -8,7 +8,7 @@ import Messaging
 import Reactor
 import Wire
 
-/// How connections of lanes begin and end (docs/lane-protocol.md §1 to §3).
+/// How connections of lanes begin and end (docs/internals/lane-protocol.md §1 to §3).
 extension LanePool {
     private var sockets: Int { peers.values.reduce(0) { $0 + $1.sockets.count } }
     private var unproven: Int {

@@ -10,7 +10,7 @@ import Wire
 /// The lanes of a node, one for each member it has one with, on the node's thread.
 ///
 /// A lane is a lasting connection on which the peer confirms messages and answers calls
-/// (docs/lane-protocol.md). An extension makes and accepts the connections.
+/// (docs/internals/lane-protocol.md). An extension makes and accepts the connections.
 final class LanePool {
     /// Lanes at once; beyond, the lane that has been idle longest is dropped.
     static let laneLimit = 4_096

@@ -6,7 +6,8 @@ import Messaging
 import Reactor
 import Wire
 
-/// Passes on the connections of lanes between two other members (docs/lane-protocol.md §3).
+/// Passes on the connections of lanes between two other members
+/// (docs/internals/lane-protocol.md §3).
 ///
 /// The request is the dialer's hello, which names members and no address. It is the first thing
 /// that the receiver gets, so a relayed connection can become nothing but a lane.

@@ -5,7 +5,8 @@ import Messaging
 import Reactor
 import Synchronization
 
-/// Calls of other members' methods, and the methods of this node (docs/lane-protocol.md §8).
+/// Calls of other members' methods, and the methods of this node
+/// (docs/internals/lane-protocol.md §8).
 extension Node {
     /// Calls a method of a member, and returns its whole reply.
     ///

@@ -313,7 +313,7 @@ public enum MessagePath: String, Sendable {
     /// Over a connection of its own (memberlist's SendReliable).
     case stream
     /// Over the lasting connection between two nodes that confirm messages to each other
-    /// (docs/lane-protocol.md).
+    /// (docs/internals/lane-protocol.md).
     case lane
     /// In one packet, which may be lost (memberlist's SendBestEffort).
     case packet

@@ -6,7 +6,7 @@ import Serf
 import Wire
 
 /// Decides which of two nodes with this node's name the members of a Serf cluster know by it
-/// (docs/serf-protocol.md §16).
+/// (docs/internals/serf-protocol.md §16).
 ///
 /// A Serf agent that loses the vote ends itself. A gateway has clients, so this node only says
 /// which one is to be renamed.

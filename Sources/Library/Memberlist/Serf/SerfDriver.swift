@@ -7,7 +7,7 @@ import Serf
 import Wire
 import WireSecurity
 
-/// Carries out what a node does in a Serf cluster (docs/serf-protocol.md §21).
+/// Carries out what a node does in a Serf cluster (docs/internals/serf-protocol.md §21).
 ///
 /// With `NodeSettings.speaksSerf` it drives a `SerfParticipant`. With `announcesLeaveToSerf` alone
 /// it only follows the cluster's Lamport time, which the intent to leave needs.
@@ -156,7 +156,7 @@ final class SerfDriver {
     }
 
     /// Tells the others that the node is back after a join; they may remember that it left
-    /// (docs/serf-protocol.md §9.1).
+    /// (docs/internals/serf-protocol.md §9.1).
     func announceJoin() { carryOut(participant?.announceJoin(at: now) ?? []) }
 
     /// Begins to leave, and returns the intent to gossip first; `nil` if no member is alive.

@@ -11,8 +11,8 @@ struct DoctorCommand: NodeCommand {
         discussion: """
             The members try each other with small and large packets, over UDP and TCP: all pairs \
             of up to 64 members, and a sample of more. The doctor also compares their views and \
-            their clocks. It names the fewest causes that explain what fails; docs/findings.md \
-            has each code.
+            their clocks. It names the fewest causes that explain what fails; \
+            docs/operate/findings.md has each code.
 
             The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
             known, because a member did not answer within --timeout, for instance.

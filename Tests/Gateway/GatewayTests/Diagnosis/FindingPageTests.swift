@@ -10,7 +10,7 @@ import Testing
 /// Whoever gets a finding reads on a page what it means.
 @Suite(.scoped) struct FindingPageTests {
     @Test func `the page of findings has a section for each code, with what to do`() throws {
-        let page = try DescriptionTests.text("docs/findings.md")
+        let page = try DescriptionTests.text("docs/operate/findings.md")
         let sections = page.components(separatedBy: "\n### ").dropFirst()
         let codes = sections.map { $0.prefix { $0 != "\n" }.trimmingCharacters(in: ["`"]) }
         #expect(codes.sorted() == FindingCode.codes(from: .inside).sorted())

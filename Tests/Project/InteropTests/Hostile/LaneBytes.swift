@@ -2,7 +2,7 @@
 
 import TestSupport
 
-/// The words of docs/lane-protocol.md in bytes, made from that text alone.
+/// The words of docs/internals/lane-protocol.md in bytes, made from that text alone.
 enum LaneBytes {
     /// The highest bit of an exchange: the receiver of the frame has made the call.
     static let receiversCall = UInt64(1) << 63

@@ -7,7 +7,7 @@ import WireSecurity
 
 @testable import Wire
 
-/// A member that opens a lane as docs/lane-protocol.md says, and then says what it likes.
+/// A member that opens a lane as docs/internals/lane-protocol.md says, and then says what it likes.
 final class LaneLiar {
     /// The keys of the cluster.
     struct Secrets: Sendable {
