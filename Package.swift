@@ -134,7 +134,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
-                "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", logging,
+                "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
+                "MemberAddresses", "Wire", logging,
             ]
         ),
         .target(

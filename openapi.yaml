@@ -2658,13 +2658,95 @@ paths:
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
 
+  /services/{name}/instances/{id}:
+    get:
+      operationId: getInstance
+      summary: One instance of this node
+      description: The instance of a plain `--service NAME=ADDRESS` has the id `default`.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+        - $ref: '#/components/parameters/InstanceId'
+      responses:
+        '200': { $ref: '#/components/responses/InstanceDetails' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownInstance' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+    put:
+      operationId: registerInstance
+      summary: Register an instance at this node, change it, or renew it
+      description: >-
+        The addresses must be within `--service-register`. The instance gets requests once its check
+        has passed. The same request again renews `ttl`. `docs/api/instances.md` has the rules.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+        - $ref: '#/components/parameters/InstanceId'
+        - name: timeout
+          in: query
+          description: How long to wait for `settled`. By default the node responds at once.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+          example: 30s
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/Registration' }
+            example: { address: 'http://127.0.0.1:3001', check: /healthz, replace: true }
+      responses:
+        '200': { $ref: '#/components/responses/InstanceDetails' }
+        '201': { $ref: '#/components/responses/InstanceDetails' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/RegistrationRefused' }
+        '409': { $ref: '#/components/responses/InstanceConflict' }
+        '413': { $ref: '#/components/responses/Problem' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      operationId: removeInstance
+      summary: Drain and remove a registered instance
+      description: >-
+        The response comes when the open requests have ended, or after `timeout`; then `open` is
+        above 0, and those requests go on.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+        - $ref: '#/components/parameters/InstanceId'
+        - name: timeout
+          in: query
+          description: How long to wait for open requests. The default is `30s`.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+          example: 30s
+        - name: endStreams
+          in: query
+          description: When WebSockets and event streams are ended. The default is `15s`.
+          schema: { $ref: '#/components/schemas/StreamTime' }
+          example: 15s
+      responses:
+        '200': { $ref: '#/components/responses/InstanceDetails' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404': { $ref: '#/components/responses/UnknownInstance' }
+        '409': { $ref: '#/components/responses/InstanceConflict' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /services/{name}/drain:
     post:
       operationId: drainService
-      summary: Take this node's instance out
+      summary: Take this node's instances out
       description: >-
-        The instance gets no new requests until `resume`, or until the node restarts. The response
-        comes when its open requests have ended, or after `timeout`; then `open` is above 0.
+        The instances get no new requests until `resume`, or until the node restarts. The response
+        comes when their open requests have ended, or after `timeout`; then `open` is above 0.
         Before it responds, the node gossips the change for up to a second.
       tags: [node]
       parameters:
@@ -2674,6 +2756,16 @@ paths:
           description: How long to wait for open requests. The default is `30s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 30s
+        - $ref: '#/components/parameters/ChosenInstance'
+        - name: persist
+          in: query
+          description: Whether the drain outlasts a restart of the node. It needs `--data-dir`.
+          schema: { type: boolean }
+        - name: endStreams
+          in: query
+          description: When WebSockets and event streams are ended. By default they go on.
+          schema: { $ref: '#/components/schemas/StreamTime' }
+          example: 15s
       responses:
         '200':
           description: The instance.
@@ -2702,11 +2794,11 @@ paths:
   /services/{name}/resume:
     post:
       operationId: resumeService
-      summary: Put this node's instance back
+      summary: Put this node's instances back
       description: >-
-        The instance has the health of its checks again. The response comes when it is healthy, or
-        after `timeout` with its present health. Before it responds, the node gossips the change for
-        up to a second.
+        The response comes when a check that began after this request has passed, or after `timeout`
+        with the present health. Before it responds, the node gossips the change for up to a second.
+        A replaced instance returns only if it is named, or if the node has no other.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -2715,6 +2807,7 @@ paths:
           description: How long to wait for a good check. The default is `30s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 30s
+        - $ref: '#/components/parameters/ChosenInstance'
       responses:
         '200':
           description: The instance.
@@ -3396,6 +3489,19 @@ components:
       description: The name of the service.
       schema: { $ref: '#/components/schemas/ServiceName' }
       example: api
+    InstanceId:
+      name: id
+      in: path
+      required: true
+      description: The name of the instance among those that this node has of the service.
+      schema: { $ref: '#/components/schemas/InstanceId' }
+      example: blue
+    ChosenInstance:
+      name: instance
+      in: query
+      description: The id of one instance. By default, all that this node has of the service.
+      schema: { $ref: '#/components/schemas/InstanceId' }
+      example: blue
     ChosenService:
       name: service
       in: query
@@ -3748,6 +3854,43 @@ components:
             detail: '"node2" reports: It has no application; start its pingd with --upstream.'
             code: no-upstream
             retryable: false
+    InstanceDetails:
+      description: The instance; the status is 201 if it is new.
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/InstanceDetails' }
+          example:
+            service: api
+            instance:
+              member: web2
+              health: healthy
+              since: '2026-12-26T20:41:07.000Z'
+              scheme: http
+            target: 'http://127.0.0.1:3001'
+            source: registration
+            open: 2
+            settled: true
+            stored: true
+    UnknownInstance:
+      description: >-
+        `unknown-instance`: this node has no such instance.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    RegistrationRefused:
+      description: >-
+        `registration-not-allowed`: an address is outside `--service-register`, or is a listener of
+        the node. The codes of a foreign origin and of a missing permission apply too.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    InstanceConflict:
+      description: >-
+        `instance-of-settings`: only the settings change this instance. `too-many-instances`: the
+        node has reached its limit.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
     UnknownService:
       description: >-
         `unknown-service`: no member has the service; for a drain or a resume, this node does not.
@@ -4718,7 +4861,73 @@ components:
       properties:
         service: { type: string }
         instance: { $ref: '#/components/schemas/Instance' }
-        open: { type: integer, description: Requests that the node still relays to the instance. }
+        open: { type: integer, description: Requests that the node still relays to them. }
+        instances:
+          type: array
+          description: >-
+            All instances that were meant. `instance` is one that has not reached the wanted state,
+            or else the first.
+          items: { $ref: '#/components/schemas/Instance' }
+    InstanceId:
+      type: string
+      pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'
+    StreamTime:
+      description: From `0s` to `24h`.
+      type: string
+      pattern: '^([0-9]{1,7}ms|[0-9]{1,4}s|[0-9]{1,3}m|(1?[0-9]|2[0-4])h)$'
+    Registration:
+      type: object
+      required: [address]
+      additionalProperties: false
+      properties:
+        address:
+          type: string
+          description: '`http://`, `https://` or `tcp://`, an IP address or `localhost`, and a port.'
+        weight:
+          type: integer
+          minimum: 1
+          maximum: 10000
+          description: The share of the requests. The default is 100.
+        tags:
+          type: array
+          maxItems: 8
+          items: { type: string, pattern: '^[!-+\--~]{1,63}$' }
+        connections:
+          type: integer
+          minimum: 1
+          maximum: 65535
+          description: Most connections to the application. The default is 1024.
+        ttl:
+          type: string
+          description: How long the registration lasts without a renewal, from `1s` to `24h`.
+        replace:
+          type: boolean
+          description: Drain the node's older instances of the service once this one is healthy.
+        endStreams: { $ref: '#/components/schemas/StreamTime' }
+        check: { type: string, description: The path or URL that a GET request checks. }
+        checkHost: { type: string, description: The `Host` of that request. }
+        checkStatus: { type: string, description: 'The statuses that pass, like `200-299,401`.' }
+        checkTimeout: { type: string, description: 'From `10ms` to `1h`.' }
+        checkInterval: { type: string, description: 'From `10ms` to `1h`.' }
+    InstanceDetails:
+      type: object
+      required: [service, instance, target, source, open, settled, stored]
+      properties:
+        service: { type: string }
+        instance: { $ref: '#/components/schemas/Instance' }
+        target: { type: string, description: The address to which the node relays requests. }
+        source: { type: string, description: '`settings` or `registration`.' }
+        open: { type: integer, description: Requests that the node relays to the instance. }
+        settled:
+          type: boolean
+          description: It is healthy at its latest address, and all that it replaces has drained.
+        stored:
+          type: boolean
+          description: The journal has the registration or removal, so it outlasts a restart.
+        nextTarget: { type: string, description: A changed address that waits for its check. }
+        checkFailure: { type: string, description: Why the last check has failed. }
+        replacedBy: { type: string, description: The id of the instance that has replaced it. }
+        expires: { type: string, format: date-time }
     ServiceEvent:
       type: object
       description: The data of an event of type `service-update`.
@@ -5437,6 +5646,10 @@ components:
             - request-timeout
             - server-busy
             - service-not-http
+            - unknown-instance
+            - registration-not-allowed
+            - instance-of-settings
+            - instances-not-stored
             - shutting-down
             - timeout
             - tls-required

@@ -4,6 +4,7 @@ import GatewayAPI
 package import GatewayCluster
 import GatewayRequests
 package import GatewayTraffic
+import Memberlist
 
 /// The tags of the configuration, which a reload may change.
 extension Gateway {
@@ -50,6 +51,12 @@ extension Gateway {
 extension Gateway {
     /// Replaces the node's services; returns why it keeps the former ones.
     package func replaceServices(_ settings: ServiceSettings) -> String? {
+        let member: Member? = core.node?.access.roster.localMember
+        var settings: ServiceSettings = settings
+        settings.memberHost = member?.host
+        settings.listeners += [
+            address, proxyAddress, core.dns.map { "\($0.address)" }, member?.address,
+        ].compactMap(\.self)
         do throws(Problem) {
             try core.node?.localServices.adopt(settings)
             return nil

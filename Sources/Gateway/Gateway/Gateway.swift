@@ -188,8 +188,8 @@ package final class Gateway: Sendable {
         core.node?.endWaits()
         proxyServer?.beginShutdown(grace: grace)
         for server in servers { await server.shutdown(grace: grace) }
-        core.node?.proxy?.stop()
         core.node?.localServices.stop()
+        core.node?.proxy?.stop()
         core.dns?.stop()
         core.feed.inboxStore?.reportUnstored()
         await core.history.save()

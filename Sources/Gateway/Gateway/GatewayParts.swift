@@ -15,6 +15,8 @@ package struct GatewayParts: Sendable {
     package var calls = CallBroker()
     /// `nil` for a node that relays no requests to an application.
     package var proxy: ProxyBackend?
+    /// `nil` without a journal.
+    package var instances: InstanceStore?
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
     /// Give it to `NodeSettings.metricsFactory` too.

@@ -91,6 +91,8 @@ package struct OwnInstanceBody: APIBody {
     package var open: Int
     /// Whether the instance is healthy at its latest address, and all that it replaces has drained.
     package var settled: Bool = false
+    /// Whether the journal has the registration or the removal, so that it outlasts a restart.
+    package var stored: Bool = false
     /// The address that will serve in place of `target` once its check has passed.
     package var nextTarget: String?
     /// Why the last check of the latest address has failed, as a sentence.

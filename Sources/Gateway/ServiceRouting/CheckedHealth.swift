@@ -22,12 +22,14 @@ package struct CheckedHealth: Equatable, Sendable {
     package mutating func add(_ failure: CheckFailure?) {
         guard let failure else {
             (passes, failures) = (min(passes + 1, Self.passesToRecover), 0)
-            if state == .starting || passes == Self.passesToRecover { state = .healthy }
+            let isTrusted: Bool = state == .starting || state == .failing(.busy)
+            if isTrusted || passes == Self.passesToRecover { state = .healthy }
             return
         }
         passes = 0
         failures = state == .failing(failure) ? 0 : failures + 1
-        let isCertain = state == .starting || (state == .healthy && failure == .refused)
+        let isServing: Bool = state == .healthy || state == .failing(.busy)
+        let isCertain: Bool = state == .starting || (isServing && failure == .refused)
         guard isCertain || failures >= Self.failuresToFail else { return }
         (state, failures) = (.failing(failure), 0)
     }

@@ -2,34 +2,11 @@
 
 package import Determinism
 
-/// How a request has failed at one instance, before any byte of a response was relayed.
-package enum AttemptFailure: Equatable, Sendable {
-    /// The application has not seen the request.
-    case notReached
-    /// The application has not seen the request, because too many others are under way.
-    case overloaded
-    /// The application may have carried the request out.
-    case uncertain
-    /// The application has used up the time that the client waits.
-    case timedOut
-    /// The request itself is refused, or this node stops; another instance would not help.
-    case final
-}
-
-/// Decides which failed requests of one service go to another instance.
+/// Limits the retries of the requests to one service.
 ///
 /// A retry that loads an application is paid from a balance, which each request raises by a fifth
 /// of a retry. So retries cannot multiply an overload.
 package struct RetryBudget: Sendable {
-    /// Why a request is not repeated.
-    package enum Refusal: Equatable, Sendable {
-        /// The failure, the method or the number of attempts forbids it.
-        case notRepeatable
-        case exhausted
-    }
-
-    /// Instances that one request is sent to.
-    package static let attemptLimit: Int = 5
     /// Requests that earn one retry.
     package static let requestsPerRetry: Int = 5
     /// Retries that a service has at first, and that time alone restores.
@@ -50,26 +27,13 @@ package struct RetryBudget: Sendable {
         balance = min(balance + 1, Self.mostSaved * Self.requestsPerRetry)
     }
 
-    /// Pays for repeating a request that has failed at `attempts` instances.
-    ///
-    /// - Returns: `nil` if the request may be repeated.
-    package mutating func refusal(
-        after failure: AttemptFailure,
-        attempts: Int,
-        isIdempotent: Bool,
-        at now: Instant
-    ) -> Refusal? {
-        guard attempts < Self.attemptLimit else { return .notRepeatable }
-        switch failure {
-        case .notReached: return nil
-        case .overloaded: break
-        case .uncertain where isIdempotent: break
-        case .uncertain, .timedOut, .final: return .notRepeatable
-        }
+    /// Pays for a retry; returns false if the budget is used up.
+    package mutating func pay(after failure: AttemptFailure, at now: Instant) -> Bool {
+        guard failure != .notReached else { return true }
         restore(at: now)
-        guard balance >= Self.requestsPerRetry else { return .exhausted }
+        guard balance >= Self.requestsPerRetry else { return false }
         balance -= Self.requestsPerRetry
-        return nil
+        return true
     }
 
     private mutating func restore(at now: Instant) {

@@ -3,6 +3,8 @@
 /// The name of a service: a DNS label in lower case (RFC 1123 §2.1), such as `api`.
 package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let maximumBytes: Int = 63
+    /// The service of `--upstream`, which is not announced; no text is read as this name.
+    package static let upstream: ServiceName = ServiceName(reserved: "--upstream")
 
     package let text: String
 
@@ -27,6 +29,8 @@ package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConverti
         self.text = hasCapitals ? text.lowercased() : String(text)
     }
 
+    private init(reserved text: String) { self.text = text }
+
     package var description: String { text }
 
     package static func < (one: Self, other: Self) -> Bool { one.text < other.text }
@@ -35,12 +39,15 @@ package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConverti
 /// The name of an instance among those that one member has of one service, such as `blue`.
 package struct InstanceID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let maximumBytes: Int = 63
+    /// The form of an id, for error messages.
+    package static let rule: String =
+        "a letter or digit, and then up to 62 letters, digits, dots, hyphens and underscores"
     /// The instance of a setting that names none.
     package static let standard: InstanceID = InstanceID(valid: "default")
 
     package let text: String
 
-    /// Takes a letter or digit, followed by letters, digits, dots, hyphens and underscores.
+    /// Returns `nil` if the text breaks `rule`.
     package init?(_ text: some StringProtocol) {
         guard (1...Self.maximumBytes).contains(text.utf8.count) else { return nil }
         for (index, byte) in text.utf8.enumerated() {

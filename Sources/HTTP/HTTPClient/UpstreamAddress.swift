@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import HTTP1
-import Reactor
+package import Reactor
 import TextForms
 
 /// The address of an upstream, which is the application beside a node (`--upstream`).
@@ -82,7 +82,7 @@ package enum UpstreamAddress: Hashable, Sendable {
     }
 
     /// The address, unless a name must be resolved.
-    var literal: SocketAddress? {
+    package var literal: SocketAddress? {
         switch self {
         case .tcp(let host, let port), .tls(let host, let port):
             SocketAddress(literal: host, port: port)
@@ -126,32 +126,6 @@ package enum UpstreamAddressError: Error, Equatable, Sendable {
             "has a path of \(bytes) bytes; the limit for a unix socket is 107."
         }
     }
-}
-
-/// Resolves an upstream's name on a thread of its own, because the system's resolver blocks.
-final class UpstreamResolver: Sendable {
-    private let thread: LoopRemote
-
-    init() throws(Errno) {
-        thread = try LoopThread.start(name: "upstream-dns") { _ in }
-    }
-
-    /// `completion` runs on the resolver's thread.
-    func resolve(
-        _ host: String,
-        port: UInt16,
-        _ completion: @escaping @Sendable (Result<[SocketAddress], HostLookup.Failure>) -> Void
-    ) {
-        thread.post { _ in
-            do throws(HostLookup.Failure) {
-                completion(.success(try HostLookup.addresses(of: host, port: port)))
-            } catch {
-                completion(.failure(error))
-            }
-        }
-    }
-
-    func stop() { thread.post { $0.stop() } }
 }
 
 /// Why a request to an upstream failed.

@@ -5,11 +5,10 @@ package import Reactor
 import Synchronization
 package import TLS
 
-/// An HTTP/1.1 client for one upstream, on a thread of its own.
+/// An HTTP/1.1 client for one upstream, made by an `UpstreamThread`.
 ///
 /// A node's proxy uses it for requests to the application beside the node. Connections are used
-/// again. If the upstream closes such a connection before the first byte of a response, an
-/// idempotent request without a body is sent again (RFC 9112 §9.3.1).
+/// again.
 package final class UpstreamClient: Sendable {
     /// Receives the events of one turn of the client's thread.
     ///
@@ -17,38 +16,18 @@ package final class UpstreamClient: Sendable {
     package typealias Listener = @Sendable ([UpstreamEvent]) -> Void
 
     package let address: UpstreamAddress
-    private let remote: LoopRemote
+    package let thread: UpstreamThread
+    private let pool: PoolHandle
     private let counters: UpstreamCounters
     private let lastRequest = Atomic<UInt64>(0)
 
-    private init(address: UpstreamAddress, remote: LoopRemote, counters: UpstreamCounters) {
-        self.address = address
-        self.remote = remote
-        self.counters = counters
-    }
-
-    /// Starts the thread, which resolves a name in the background.
-    package static func start(_ settings: UpstreamSettings) throws(Errno) -> UpstreamClient {
-        let counters = UpstreamCounters()
-        let resolver = settings.address.literal == nil ? try UpstreamResolver() : nil
-        let remote: LoopRemote
-        do throws(Errno) {
-            remote = try LoopThread.start(name: "upstream") { loop in
-                let upstream = UpstreamLoop(
-                    loop,
-                    settings: settings,
-                    resolver: resolver,
-                    counters: counters
-                )
-                loop.resident = upstream
-                loop.gathersWakes = true
-                upstream.begin()
-            }
-        } catch {
-            resolver?.stop()
-            throw error
-        }
-        return UpstreamClient(address: settings.address, remote: remote, counters: counters)
+    init(
+        address: UpstreamAddress,
+        on thread: UpstreamThread,
+        pool: PoolHandle,
+        counters: UpstreamCounters
+    ) {
+        (self.address, self.thread, self.pool, self.counters) = (address, thread, pool, counters)
     }
 
     /// Sends a request, with the upstream's `Host` if it has none.
@@ -66,13 +45,16 @@ package final class UpstreamClient: Sendable {
     ///
     /// - Parameters:
     ///   - path: the target of a GET request; without it the check only connects.
+    ///   - host: the value of `Host`; `nil` for the upstream's address.
     ///   - completion: gets the result, and a failure again if the response then breaks off.
     /// - Returns: the request, to cancel it.
     package func check(
         path: String?,
+        host: String?,
         _ completion: @escaping @Sendable (UpstreamCheck) -> Void
     ) -> UpstreamRequest {
-        let request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+        var request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+        if let host { request.fields.append("Host", host) }
         return start(request, for: path == nil ? .connectionCheck : .check) { events in
             for event in events {
                 switch event {
@@ -91,11 +73,12 @@ package final class UpstreamClient: Sendable {
         listener: @escaping Listener
     ) -> UpstreamRequest {
         let id = lastRequest.add(1, ordering: .relaxed).newValue
-        let accepted = remote.post { loop in
-            (loop.resident as? UpstreamLoop)?.start(id, request, for: purpose, listener)
+        let accepted = pool.remote.post { [pool] loop in
+            guard let running = pool.pool(on: loop) else { return listener([.failed(.stopped)]) }
+            running.start(id, request, for: purpose, listener)
         }
         if !accepted { listener([.failed(.stopped)]) }
-        return UpstreamRequest(id: id, remote: remote)
+        return UpstreamRequest(id: id, pool: pool)
     }
 
     deinit { stop() }
@@ -103,11 +86,7 @@ package final class UpstreamClient: Sendable {
     package var statistics: UpstreamStatistics { counters.values.withLock { $0 } }
 
     /// Fails all requests and closes all connections, in the background.
-    package func stop() {
-        remote.post { loop in
-            (loop.resident as? UpstreamLoop)?.stop()
-        }
-    }
+    package func stop() { pool.post { $0.stop() } }
 }
 
 /// Why a request is made.
@@ -129,6 +108,11 @@ package enum UpstreamCheck: Equatable, Sendable {
 /// The settings of an `UpstreamClient`.
 package struct UpstreamSettings: Sendable, Equatable {
     package var address: UpstreamAddress
+    /// Where connections go in place of `address`, which still names the upstream.
+    package var destination: SocketAddress?
+    /// Whether an idempotent request without a body is sent again if the upstream closes a used
+    /// connection before the first byte of the response (RFC 9112 §9.3.1).
+    package var retries: Bool = true
     /// Who vouches for an upstream that speaks TLS.
     package var trust: ServerTrust?
     /// Most open connections.
@@ -180,7 +164,7 @@ package enum UpstreamEvent: Equatable, Sendable {
 /// Calls after the end of the request are ignored.
 package struct UpstreamRequest: Sendable {
     let id: UInt64
-    let remote: LoopRemote
+    let pool: PoolHandle
 
     /// Sends more of the request's body, within `UpstreamSettings.writeWindow`.
     package func write(_ content: [UInt8]) {
@@ -200,10 +184,7 @@ package struct UpstreamRequest: Sendable {
     package func cancel() { perform { $0.cancel() } }
 
     private func perform(_ action: @escaping @Sendable (ActiveRequest) -> Void) {
-        let id = id
-        remote.post { loop in
-            (loop.resident as? UpstreamLoop)?.perform(id, action)
-        }
+        pool.remote.post { loop in pool.pool(on: loop)?.perform(id, action) }
     }
 }
 

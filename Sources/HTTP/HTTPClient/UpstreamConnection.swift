@@ -7,12 +7,12 @@ import TLS
 
 /// One connection to the upstream: its socket, its HTTP state, and its current request.
 ///
-/// The upstream is the application beside this node. `UpstreamLoop` makes and keeps the
+/// The upstream is the application beside this node. `UpstreamPool` makes and keeps the
 /// connections.
 final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private let socket: StreamSocket
-    /// The loop, which keeps the connection until it is closed.
-    private let upstream: UpstreamLoop
+    /// The pool, which keeps the connection until it is closed.
+    private let upstream: UpstreamPool
     private var machine: ClientConnection
     private var exchange: ActiveRequest?
     /// The index of its address among those of the upstream.
@@ -40,7 +40,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         _ socket: consuming StreamSocket,
         addressIndex: Int,
         for exchange: ActiveRequest,
-        upstream: UpstreamLoop
+        upstream: UpstreamPool
     ) throws(Errno) {
         self.socket = socket
         self.addressIndex = addressIndex
@@ -291,6 +291,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         case .failed(let failure):
             let isStale = failure == .closed && hasServed && !machine.hasReceived
             close()
+            // A retry must not meet another connection that the upstream has given up.
+            if isStale { upstream.closeIdle() }
             if isStale, exchange.mayRetry {
                 upstream.retry(exchange)
             } else {

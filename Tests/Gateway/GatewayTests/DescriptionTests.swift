@@ -129,6 +129,8 @@ import Testing
         ServiceName("a").map { name -> [Problem] in
             [
                 .noSuchService("a", among: []), .notProxied(name),
+                .noSuchInstance("a", of: "a"), .notRegistrable("a"), .instanceOfSettings(.upstream),
+                .instancesNotStored,
                 .noHealthyInstance(Service(name, instances: [])),
             ]
         } ?? []

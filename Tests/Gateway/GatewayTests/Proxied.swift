@@ -62,7 +62,8 @@ struct Proxied {
         caller: String,
         _ body: (Proxied) async throws -> Void
     ) async throws {
-        let desk = try ProxyBackend(settings, of: "node2")
+        var desk = ProxyBackend(settings, of: "node2")
+        if let address = settings.upstream { desk = try desk.serving(UpstreamSettings(address)) }
         let calls = CallPair(desk, caller: caller)
         let node = ScriptedNode()
         node.script.withLock { script in

@@ -24,14 +24,14 @@ extension Station {
         speaksHTTP: Bool = true
     ) throws {
         let name = try #require(ServiceName("api"))
-        var definition = ServiceDefinition(
+        var definition = InstanceDefinition(
             name,
             at: try UpstreamAddress(url),
             speaksHTTP: speaksHTTP
         )
-        definition.checkPath = check
+        (definition.check.path, definition.check.interval) = (check, interval)
         var settings = ServiceSettings()
-        (settings.definitions, settings.interval) = ([definition], interval)
+        settings.definitions = [definition]
         settings.gossipHost = "127.0.0.1"
         #expect(gateway.replaceServices(settings) == nil)
     }
@@ -187,7 +187,7 @@ extension Upstream {
     ) throws {
         var settings = ServiceSettings()
         let name = try #require(ServiceName("a"))
-        settings.definitions = [ServiceDefinition(name, at: try UpstreamAddress(url))]
+        settings.definitions = [InstanceDefinition(name, at: try UpstreamAddress(url))]
         settings.gossipHost = gossipHost
         #expect(settings.initialTag?.dropFirst("a:hnew000000".count) == ending[...])
     }
@@ -293,7 +293,7 @@ extension Upstream {
         #expect(cluster.front.gateway.core.node?.proxyCounts.retries.value == 2)
     }
 
-    @Test func `a body that is no longer at hand is not repeated`() async throws {
+    @Test func `a body that is no longer buffered is not repeated`() async throws {
         let cluster = try await Cluster(first: try breaking().url)
         let body = [UInt8](repeating: 65, count: KeptBody.limit + 1)
         #expect(try cluster.ask("PUT", "/echo", body: body).status == 502)

@@ -38,7 +38,7 @@ struct Station {
         journal: JournalStore? = nil
     ) async throws -> Station {
         let logger = Logger.silent
-        let proxy = try ProxyBackend(proxySettings, of: name)
+        let proxy = ProxyBackend(proxySettings, of: name)
         var settings = NodeSettings.forTest(name)
         if let port { settings.bindPort = port }
         // A second is the rule there, and little on a machine that is busy.
@@ -62,6 +62,7 @@ struct Station {
         var parts = GatewayParts(feed: feed)
         parts.proxy = proxy
         parts.hooks.journal = journal
+        if let journal { parts.instances = try await InstanceStore(journal) }
         return try await start(settings, gatewaySettings, parts)
     }
 

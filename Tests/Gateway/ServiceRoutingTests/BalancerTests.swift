@@ -6,32 +6,33 @@ import TestSupport
 import Testing
 
 @Suite(.scoped) struct BalancerTests {
-    private let four: [Balancer.Candidate] = ["a", "b", "c", "d"].map { Balancer.Candidate($0) }
+    private let four: Candidates = Candidates(["a", "b", "c", "d"].map { .init(InstanceKey($0)) })
     private let start: Instant = Instant.origin + .seconds(100)
 
     /// Sends 2,000 requests one by one, and counts those of each member.
     private func shares(
         _ balancer: inout Balancer,
-        among candidates: [Balancer.Candidate],
+        among candidates: Candidates,
         from start: Instant,
-        time: (String) -> Duration = { _ in .microseconds(100) }
+        time: (String) -> Duration = { _ in .microseconds(100) },
+        status: (String) -> Int = { _ in 200 }
     ) -> [String: Int] {
         var (counts, now) = ([String: Int](), start)
         for _ in 0..<2_000 {
-            guard let member = balancer.begin(among: candidates, at: now) else { break }
-            counts[member, default: 0] += 1
-            now += time(member)
-            balancer.responded(member, after: time(member), at: now)
-            balancer.end(at: member)
+            guard let key = balancer.begin(among: candidates, at: now) else { break }
+            counts[key.member, default: 0] += 1
+            now += time(key.member)
+            balancer.responded(key, status: status(key.member), after: time(key.member), at: now)
+            balancer.end(at: key)
         }
         return counts
     }
 
     private func fail(_ member: String, times: Int, _ balancer: inout Balancer, at now: Instant) {
         for _ in 0..<times {
-            _ = balancer.begin(among: [Balancer.Candidate(member)], at: now)
-            balancer.failed(member, at: now)
-            balancer.end(at: member)
+            _ = balancer.begin(among: Candidates([.init(InstanceKey(member))]), at: now)
+            balancer.failed(InstanceKey(member), at: now)
+            balancer.end(at: InstanceKey(member))
         }
     }
 
@@ -55,11 +56,11 @@ import Testing
 
     @Test func `an instance with an open request loses against idle ones`() {
         var balancer = Balancer(seed: 1)
-        _ = balancer.begin(among: [four[0]], at: start)
+        _ = balancer.begin(among: Candidates([four.all[0]]), at: start)
         #expect(shares(&balancer, among: four, from: start)["a"] == nil)
     }
 
-    @Test func `an instance rests after three failures, and longer after the next`() {
+    @Test func `an instance is ejected after three failures, and longer after the next`() {
         var balancer = Balancer(seed: 1)
         func isUsed(after seconds: Double) -> Bool {
             var copy = balancer
@@ -73,35 +74,103 @@ import Testing
         #expect(!isUsed(after: 2.5) && isUsed(after: 3))
     }
 
-    @Test func `a rest ends when the instance becomes healthy anew`() {
+    @Test func `an ejection ends when the instance becomes healthy anew`() {
         var balancer = Balancer(seed: 1)
         fail("a", times: 1, &balancer, at: start)
         balancer.fellSilent("a", at: start)
         #expect(shares(&balancer, among: four, from: start + .seconds(3))["a"] == nil)
-        let renewed = [Balancer.Candidate("a", since: 5)] + four.dropFirst()
+        let renewed = Candidates([.init(InstanceKey("a"), since: 5)] + four.all.dropFirst())
         #expect(shares(&balancer, among: renewed, from: start + .seconds(3))["a"] != nil)
     }
 
-    @Test func `a resting instance is better than none, and a tried one is not`() {
+    @Test func `an ejected instance is better than none, and a tried one is not`() {
         var balancer = Balancer(seed: 1)
         fail("a", times: 3, &balancer, at: start)
-        #expect(balancer.begin(among: four, except: ["b", "c", "d"], at: start) == "a")
-        #expect(balancer.begin(among: four, except: ["a", "b", "c", "d"], at: start) == nil)
+        #expect(
+            balancer.begin(
+                among: four.without(["b", "c", "d"].map { InstanceKey($0) }),
+                at: start
+            )?.member == "a"
+        )
+        #expect(
+            balancer.begin(
+                among: four.without(["a", "b", "c", "d"].map { InstanceKey($0) }),
+                at: start
+            ) == nil
+        )
     }
 
     @Test func `a key takes the highest score, however busy, and then the next`() {
         var balancer = Balancer(seed: 1)
         let score: (String) -> UInt64 = { ["c": 9, "a": 5][$0] ?? 0 }
-        for _ in 0..<5 { #expect(balancer.begin(among: four, score: score, at: start) == "c") }
-        #expect(balancer.begin(among: four, except: ["c"], score: score, at: start) == "a")
+        for _ in 0..<5 {
+            #expect(balancer.begin(among: four, score: score, at: start)?.member == "c")
+        }
+        #expect(
+            balancer.begin(
+                among: four.without(["c"].map { InstanceKey($0) }),
+                score: score,
+                at: start
+            )?.member == "a"
+        )
+    }
+
+    @Test(arguments: [429, 500, 503])
+    func `an instance that fails every other request is ejected`(_ code: Int) {
+        var (balancer, turn) = (Balancer(seed: 1), 0)
+        let counts = shares(
+            &balancer,
+            among: four,
+            from: start,
+            status: { member in
+                if member == "a" { turn += 1 }
+                return member == "a" && turn % 2 == 0 ? code : 200
+            }
+        )
+        #expect(counts["a", default: 0] < 20)
+    }
+
+    @Test func `errors that all instances have eject none`() {
+        var balancer = Balancer(seed: 1)
+        let counts = shares(&balancer, among: four, from: start, status: { _ in 500 })
+        #expect(counts.values.allSatisfy { 400...600 ~= $0 })
+    }
+
+    @Test func `a sticky client whose requests fail cannot eject more than half`() {
+        var balancer = Balancer(seed: 1)
+        _ = shares(&balancer, among: four, from: start)
+        for _ in 0..<200 {
+            guard
+                let key = balancer.begin(
+                    among: four,
+                    score: { UInt64($0.utf8.first ?? 0) },
+                    at: start
+                )
+            else { break }
+            balancer.responded(key, status: 500, after: .zero, at: start)
+            balancer.end(at: key)
+        }
+        #expect(shares(&balancer, among: four, from: start).keys.sorted() == ["a", "b"])
+    }
+
+    @Test(arguments: [false, true], ["a", "b"])
+    func `weights are shares, also of keys and under load`(_ isSticky: Bool, _ member: String) {
+        let canary = InstanceKey(member, InstanceID("canary"))
+        let both = Candidates([.init(InstanceKey("a"), weight: 19), .init(canary, weight: 1)])
+        var (balancer, random) = (Balancer(seed: 1), SplitMix64(seed: 2))
+        let score: ((String) -> UInt64)? = isSticky ? { _ in random.next() } : nil
+        let count = (0..<5_000).count { _ in
+            balancer.begin(among: both, score: score, at: start) == canary
+        }
+        #expect(200...300 ~= count)
     }
 
     @Test func `only instances without open requests are forgotten`() {
         var balancer = Balancer(seed: 1)
-        _ = balancer.begin(among: [four[0]], at: start)
+        _ = balancer.begin(among: Candidates([four.all[0]]), at: start)
         balancer.forgetIdle(at: start + .seconds(61))
         #expect(!balancer.isEmpty)
-        balancer.end(at: "a")
+        balancer.end(at: InstanceKey("a"))
         balancer.forgetIdle(at: start + .seconds(61))
         #expect(balancer.isEmpty)
     }
@@ -111,22 +180,9 @@ import Testing
     private func allows(
         _ budget: inout RetryBudget,
         _ failure: AttemptFailure,
-        isIdempotent: Bool = true,
-        attempts: Int = 1,
         at now: Instant = .origin
     ) -> Bool {
-        budget.refusal(after: failure, attempts: attempts, isIdempotent: isIdempotent, at: now)
-            == nil
-    }
-
-    @Test func `a request that may have run is repeated only if its method allows it`() {
-        var budget = RetryBudget(at: .origin)
-        let all: [AttemptFailure] = [.notReached, .overloaded, .uncertain, .timedOut, .final]
-        let ofPost = all.filter { allows(&budget, $0, isIdempotent: false) }
-        let ofGet = all.filter { allows(&budget, $0) }
-        #expect(ofPost == [.notReached, .overloaded])
-        #expect(ofGet == [.notReached, .overloaded, .uncertain])
-        #expect(!allows(&budget, .notReached, attempts: RetryBudget.attemptLimit))
+        budget.pay(after: failure, at: now)
     }
 
     @Test func `if every request fails, retries add a fifth`() {
@@ -145,5 +201,43 @@ import Testing
         let later = Instant.origin + .seconds(3_600)
         let retries = (0..<1_000).count { _ in allows(&budget, .overloaded, at: later) }
         #expect(retries == RetryBudget.reserve)
+    }
+}
+
+@Suite(.scoped) struct AttemptHistoryTests {
+    /// Counts the attempts of a request that fails alike at each of nine instances.
+    private func attempts(
+        _ method: AttemptHistory.Method,
+        _ failure: AttemptFailure,
+        isQuick: Bool = false
+    ) -> Int {
+        let all = Candidates((1...9).map { .init(InstanceKey("\($0)")) })
+        var (history, quick) = (AttemptHistory(method, target: "/a"), QuickTargets())
+        quick.note(history.target, answeredAfter: isQuick ? .zero : .seconds(5))
+        var (left, count) = (Optional(all), 0)
+        while let key = left?.all.first?.key {
+            count += 1
+            left = history.candidates(after: failure, at: key, among: all, quick)
+        }
+        return count
+    }
+
+    @Test(
+        arguments: [
+            (.notReached, [5, 5, 5]), (.overloaded, [5, 5, 5]), (.broken, [2, 2, 1]),
+            (.uncertain, [5, 1, 1]), (.stalled(isOldest: false), [5, 1, 1]),
+            (.stalled(isOldest: true), [1, 1, 1]), (.timedOut, [1, 1, 1]), (.final, [1, 1, 1]),
+        ] as [(AttemptFailure, [Int])]
+    )
+    func `a GET, a PUT and a POST get as many attempts as is safe`(
+        _ failure: AttemptFailure,
+        _ counts: [Int]
+    ) {
+        #expect(AttemptHistory.Method.allCases.map { attempts($0, failure) } == counts)
+    }
+
+    @Test func `a GET that is usually quick leaves one stalled instance`() {
+        #expect(attempts(.safe, .stalled(isOldest: true), isQuick: true) == 2)
+        #expect(attempts(.idempotent, .stalled(isOldest: true), isQuick: true) == 1)
     }
 }

@@ -223,7 +223,7 @@ import Testing
     @Test func `an idle connection closes after its time`() {
         var exchange = ClientExchange(Self.post(.none))
         exchange.receive(Self.small)
-        exchange.advance(by: .milliseconds(3_999))
+        exchange.advance(by: .milliseconds(899))
         #expect(exchange.connection.isIdle == true)
         exchange.advance(by: .milliseconds(1))
         #expect(exchange.record == ["head 200", "body a", "end", "closed"])

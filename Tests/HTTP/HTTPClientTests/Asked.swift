@@ -114,7 +114,7 @@ func withClient<Result>(
 ) async throws -> Result {
     var settings = UpstreamSettings(try UpstreamAddress(address))
     change(&settings)
-    let client = try UpstreamClient.start(settings)
+    let client = try UpstreamThread().client(settings)
     defer { client.stop() }
     return try await body(client)
 }

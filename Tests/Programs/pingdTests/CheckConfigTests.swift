@@ -62,7 +62,9 @@ import Testing
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",
                 "proxy-listen", "proxy-methods", "proxy-path", "send-buffer-bytes",
-                "service", "service-check", "service-domain", "upstream",
+                "service", "service-check", "service-check-command", "service-check-host",
+                "service-check-status", "service-connections", "service-domain", "service-register",
+                "service-tags", "service-weight", "upstream",
                 "upstream-ca",
             ]
         )

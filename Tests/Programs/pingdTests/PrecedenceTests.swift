@@ -122,13 +122,23 @@ import Testing
             "observe": "h",
             "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
             "observe-tls-server-name": "h", "service": "a=tcp://h:1", "service-check": "a=/ok",
-            "service-check-interval": "3s", "service-domain": "h",
+            "service-check-interval": "3s", "service-domain": "h", "service-weight": "a=1",
+            "service-tags": "a=b", "service-connections": "a=1", "service-check-host": "a=h",
+            "service-check-status": "a=200", "service-check-command": "a=true",
+            "service-check-timeout": "3s", "service-register": "127.0.0.1/32",
+            "shutdown-timeout": "1s",
             "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.
         let needed = [
             "join-once": ["join": ["h"]],
             "service-check": ["service": ["a=http://h"]],
+            "service-weight": ["service": ["a=http://h"]],
+            "service-tags": ["service": ["a=http://h"]],
+            "service-connections": ["service": ["a=http://h"]],
+            "service-check-command": ["service": ["a=http://h"]],
+            "service-check-host": ["service": ["a=http://h"], "service-check": ["a=/"]],
+            "service-check-status": ["service": ["a=http://h"], "service-check": ["a=/"]],
             "service-domain": ["proxy-listen": ["h"]],
             "delegate-protocol-min": [
                 "delegate-protocol-max": ["3"], "delegate-protocol-version": ["2"],

@@ -56,7 +56,12 @@ final class NodeFeatures: Sendable {
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
         let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata)
-        localServices = LocalServices(announcer: announcer, proxy: proxy, logger: logger)
+        localServices = LocalServices(
+            announcer: announcer,
+            proxy: proxy,
+            store: parts.instances,
+            logger: logger
+        )
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
@@ -110,6 +115,7 @@ final class NodeFeatures: Sendable {
         BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
         proxyRoute.add(to: &routes, hosts: admission)
         DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
+        InstancesRoute(roster: access.roster, services: localServices).add(to: &routes)
         own.add(to: &routes)
         diagnosis.add(to: &routes)
         MetricsRoute(
@@ -148,7 +154,7 @@ final class NodeFeatures: Sendable {
                 case .deliverNext: method.answered(by: durables.answerNext)
                 case .event: method.answered(by: parts.feed.receiveEvents)
                 case .query: method.answered(by: eventsAndQueries.responder.answer)
-                case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }
+                case .proxy: proxy.map { _ in localServices.takeForUpstream }
                 case .service: { @Sendable [localServices] in localServices.take($0) }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)

@@ -151,7 +151,7 @@ struct LeaveRoute: Sendable {
     private func leave(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
-        let finishing = LocalServices.announceTimeout + EventsAndQueries.finishTimeout
+        let finishing = ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout
         return .respondingTask(.node(after: finishing + timeout * 2)) { responder in
             await finish()
             await access.node.finishCalls(within: timeout)

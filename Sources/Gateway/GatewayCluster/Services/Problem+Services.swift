@@ -49,7 +49,6 @@ extension Problem {
         return Problem(.notFound, "unknown-service", detail)
     }
 
-    /// Only a reload can meet this, and logs the sentence.
     package static func serviceNotStarted(_ service: ServiceName) -> Problem {
         let detail = "The system gives no thread for the service \(service)."
         return Problem(.serviceUnavailable, "overloaded", detail)

@@ -55,15 +55,18 @@ package struct Service: Sendable {
     package let name: ServiceName
     package let instances: [ServiceInstance]
     package let healthy: [ServiceInstance]
-    /// The healthy instances that the proxy can relay to.
-    package let candidates: [Balancer.Candidate]
+    /// The instances that the proxy can relay to.
+    package let candidates: Candidates
 
     init(_ name: ServiceName, instances: [ServiceInstance]) {
         self.name = name
         self.instances = instances
         healthy = instances.filter { $0.health == .healthy }
-        candidates = healthy.filter { $0.offer.scheme != .tcp }
-            .map { Balancer.Candidate($0.member.name, since: $0.offer.sinceUnixSeconds) }
+        candidates = Candidates(
+            offers: instances.filter { $0.member.state == .alive }.map {
+                ($0.member.name, $0.offer)
+            }
+        )
     }
 }
 

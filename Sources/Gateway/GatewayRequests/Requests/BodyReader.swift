@@ -165,11 +165,13 @@ package struct BodyReader {
         return tags
     }
 
-    /// Reads a string or a non-empty array of strings; an empty string is refused.
+    /// Reads a string or an array of strings; an empty string is refused.
+    ///
+    /// So is an empty array, unless `hint` is `nil`.
     package mutating func strings(
         _ field: String,
         of wanted: StaticString,
-        ifEmpty hint: String
+        ifEmpty hint: String?
     ) throws(Problem) -> [String] {
         guard try kind() == .array else { return [try name(field, wanted)] }
         var names: [String] = []
@@ -177,7 +179,7 @@ package struct BodyReader {
         while try take({ reader throws(JSONError) in try reader.nextElement() }) {
             names.append(try name(field, wanted))
         }
-        guard !names.isEmpty else {
+        if names.isEmpty, let hint {
             throw .invalidRequest(
                 field: field,
                 reason: "\(field) is an empty array; \(hint)"

@@ -214,10 +214,10 @@ struct IngressState {
     /// Leaves an instance that hangs, if the request may be repeated or has not been sent.
     ///
     /// Other requests wait on until `isCertain`, because a late response is better than an error.
-    mutating func interrupt(_ attempt: UInt64, isCertain: Bool) {
+    mutating func interrupt(_ attempt: UInt64, after failure: AttemptFailure, isCertain: Bool) {
         guard !isOver, !hasResponseBegun, failover?.attempt?.number == attempt else { return }
         let problem = Problem.proxyTimeout(member, isIdempotent: isIdempotent)
-        nextMember = failover?.move(after: .uncertain, problem)
+        nextMember = failover?.move(after: failure, problem)
         isOver = nextMember != nil
         if !isOver { toMember.append(.withdraw(evenIfSent: isCertain)) }
     }

@@ -4,9 +4,9 @@ package import Counting
 import GatewayAPI
 import HTTP1
 package import HTTPClient
-package import Memberlist
+import Memberlist
 import Messaging
-package import Reactor
+import Reactor
 import Synchronization
 package import TLS
 
@@ -36,60 +36,55 @@ package struct ProxySettings: Sendable, Equatable {
     }
 }
 
-/// Serves calls that carry requests for the application beside this node.
+/// Serves calls that carry requests for an application beside this node.
+///
+/// A node has one without an application, from which `serving` makes one for each.
 package final class ProxyBackend: Sendable {
-
     /// Fields that the request has from this node, or not at all.
     private static let replaced: [StaticString] = ["expect", "host"]
 
-    private let settings: ProxySettings
+    let settings: ProxySettings
     private let name: String
     /// What this node adds to `Via`.
     private let via: String
     /// The host and port of the application.
     private let authority: String
     let upstream: UpstreamClient?
+    private let thread: UpstreamThread
 
     package let counts: ProxyCounts
 
-    /// Starts the thread that connects to the application, if there is one; `name` is this node's.
-    package convenience init(_ settings: ProxySettings, of name: String) throws(Errno) {
-        try self.init(settings, of: name, counts: ProxyCounts())
+    /// `name` is this node's.
+    package init(_ settings: ProxySettings, of name: String) {
+        (self.settings, self.name) = (settings, name)
+        via = "1.1 \(ViaName.token(of: name))"
+        (authority, upstream) = ("", nil)
+        (thread, counts) = (UpstreamThread(), ProxyCounts())
     }
 
-    private init(_ settings: ProxySettings, of name: String, counts: ProxyCounts) throws(Errno) {
-        self.counts = counts
-        self.settings = settings
-        self.name = name
-        via = "1.1 \(ViaName.token(of: name))"
-        authority = settings.upstream?.authority ?? ""
-        guard let address = settings.upstream else {
-            upstream = nil
-            return
-        }
-        var client = UpstreamSettings(address)
-        client.trust = settings.trust
+    private init(_ node: ProxyBackend, for upstream: UpstreamClient) {
+        (settings, name, via) = (node.settings, node.name, node.via)
+        (authority, self.upstream) = (upstream.address.authority, upstream)
+        (thread, counts) = (node.thread, node.counts)
+    }
+
+    /// Makes the backend of an application, with the node's limits, thread and counts.
+    func serving(_ application: UpstreamSettings) throws(Errno) -> ProxyBackend {
+        var client: UpstreamSettings = application
         client.connectTime = settings.connectTime
         client.limits.headTime = settings.timeout
         client.window = ProxyIngress.window
         client.largestPiece = RelaySender.largestPiece
-        upstream = try UpstreamClient.start(client)
-    }
-
-    /// Starts the same for the application of a service, with the same limits and counts.
-    func serving(_ address: UpstreamAddress, trust: ServerTrust?) throws(Errno) -> ProxyBackend {
-        var settings = settings
-        (settings.upstream, settings.trust) = (address, trust)
-        return try ProxyBackend(settings, of: name, counts: counts)
+        return ProxyBackend(self, for: try thread.client(client))
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
     package var responseTimeout: Duration { settings.timeout + .seconds(5) }
 
-    package func stop() { upstream?.stop() }
+    package func stop() { thread.stop() }
 
     /// Serves a call on the node's thread; returns the listener for the call's events.
-    package func take(_ call: IncomingCall) -> CallListener {
+    func take(_ call: IncomingCall) -> CallListener {
         let egress = ProxyEgress(call.handle, of: call.caller, at: self)
         egress.start(call.body, isLast: !call.isStreamed)
         return { egress.receive($0) }
@@ -130,7 +125,7 @@ package final class ProxyBackend: Sendable {
         let address = PublicAddress(forwardedIn: head.fields).map {
             ApplicationAddress(
                 authority,
-                isSecure: settings.upstream?.isSecure == true,
+                isSecure: upstream.address.isSecure,
                 behind: $0,
                 keepsHost: settings.keepsHost
             )

@@ -13,14 +13,14 @@ import Synchronization
 final class ProxyEgress: Sendable {
     private let exchange: CallHandle
     private let state: Mutex<State>
-    /// Held until the end, if the application is that of a service.
-    private let open: LocalService.OpenRequest?
+    /// Held until the end, so that a drain waits for the request.
+    private let open: Application.OpenRequest?
 
     init(
         _ exchange: CallHandle,
         of caller: String,
         at backend: ProxyBackend,
-        as open: LocalService.OpenRequest? = nil
+        as open: Application.OpenRequest? = nil
     ) {
         self.open = open
         self.exchange = exchange
@@ -41,7 +41,7 @@ final class ProxyEgress: Sendable {
         }
         guard let (request, client) = request else { return }
         let upstream = client.request(request) { events in
-            if case .failed(let error)? = events.last { self.open?.failed(error) }
+            for event in events { self.report(event) }
             self.change { $0.receive(events) }
         }
         state.withLock { state in
@@ -49,6 +49,24 @@ final class ProxyEgress: Sendable {
             state.performUpstreamActions()
             if state.isOver { upstream.cancel() }
         }
+    }
+
+    private func report(_ event: UpstreamEvent) {
+        switch event {
+        case .failed(let error): open?.failed(error)
+        case .head(let status, let fields, let length):
+            open?.responded()
+            guard status == .switchingProtocols || Self.isEventStream(fields, length) else {
+                return
+            }
+            open?.streams { [weak self] in self?.change { $0.endStream() } }
+        default: break
+        }
+    }
+
+    private static func isEventStream(_ fields: HeaderFields, _ length: BodyLength?) -> Bool {
+        (length == nil || length == .chunked)
+            && fields["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }
 
@@ -278,6 +296,15 @@ private struct State {
         guard sent > 0 else { return }
         consumed += sent
         toUpstream.append(.consume(sent))
+    }
+
+    /// Ends a response that has no end of its own, so that its client connects again.
+    mutating func endStream() {
+        guard !isOver, hasHead else { return }
+        toUpstream.append(.cancel)
+        receive([.end(trailers: HeaderFields())])
+        // A client that does not read must not hold up the drain.
+        if isOver { toCaller.append(.stop(.cancelled)) } else { giveUp() }
     }
 
     // MARK: Failures

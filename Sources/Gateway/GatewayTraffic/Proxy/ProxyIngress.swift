@@ -71,23 +71,23 @@ final class ProxyIngress: Sendable {
 
     /// Calls the member; `body` has the head of the request, and its end if it has no content.
     func start(_ body: [UInt8], by call: @escaping IngressState.Caller) {
-        let (member, round, service) = state.withLock { state in
+        let (member, round, attempt) = state.withLock { state in
             if state.failover != nil { state.repetition = (body, call) }
-            state.failover?.watch { [weak self] attempt, isCertain in
-                self?.change { $0.interrupt(attempt, isCertain: isCertain) }
+            state.failover?.watch { [weak self] attempt, failure, isCertain in
+                self?.change { $0.interrupt(attempt, after: failure, isCertain: isCertain) }
             }
-            return (state.member, state.round, state.failover?.attempt?.service)
+            return (state.member, state.round, state.failover?.attempt)
         }
-        let body = service.map { ServiceCall.body(for: $0, body) } ?? body
+        let body = attempt.map { ServiceCall.body(for: $0.service, $0.instance.id, body) } ?? body
         let isWhole = body.count <= Self.callBytes
         var order = CallOrder(
             member,
-            (service == nil ? PeerMethod.proxy : .service).rawValue,
+            (attempt == nil ? PeerMethod.proxy : .service).rawValue,
             body: isWhole ? body : Array(body[..<Self.callBytes]),
             isStreamed: isStreamed || !isWhole,
             timeout: nil
         )
-        (order.failsFast, order.needsRoute) = (service != nil, true)
+        (order.failsFast, order.needsRoute) = (attempt != nil, true)
         let exchange = call(order) { self.receive($0, inRound: round) }
         if !isWhole {
             exchange.perform(.write(Array(body[Self.callBytes...]), isLast: !isStreamed))

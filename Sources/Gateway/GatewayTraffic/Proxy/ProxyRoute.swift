@@ -101,7 +101,7 @@ package struct ProxyRoute: Sendable {
         let isLocal = name.utf8.elementsEqual(access.roster.localName.utf8)
         // This node is one intermediary, and another member the next.
         return try relay(request, client, at: ApplicationTarget(request), hops: isLocal ? 1 : 2) {
-            (name, nil)
+            _ in (name, nil)
         }
     }
 
@@ -142,14 +142,11 @@ package struct ProxyRoute: Sendable {
         let key = request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
         // A key could lead to the wrong instance while the right one is not known yet.
         guard key == nil || access.roster.isComplete else { throw .membersNotKnown }
-        return try relay(request, client, at: target, hops: 2) { () throws(Problem) in
+        return try relay(request, client, at: target, hops: 2) { head throws(Problem) in
             guard let first = traffic.begin(at: service, key: key) else {
                 throw .noHealthyInstance(service)
             }
-            let isIdempotent = request.method.isIdempotent
-            return (
-                first.member, Failover(first, of: traffic, key: key, isIdempotent: isIdempotent)
-            )
+            return (first.member, Failover(first, of: traffic, key: key, for: head))
         }
     }
 
@@ -159,7 +156,7 @@ package struct ProxyRoute: Sendable {
         _ client: StreamedExchange,
         at target: ApplicationTarget,
         hops: UInt32,
-        choose: () throws(Problem) -> (member: String, failover: Failover?)
+        choose: (RelayedRequest) throws(Problem) -> (member: String, failover: Failover?)
     ) throws(Problem) -> StreamedReply {
         let hops = ForwardLimit(request, hops: hops)
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
@@ -169,7 +166,7 @@ package struct ProxyRoute: Sendable {
             throw .proxyHeadTooLarge
         }
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        var (name, failover) = try choose()
+        var (name, failover) = try choose(head)
         let place = head.isUpgrade ? upgrades.admit(to: name) : nil
         guard !head.isUpgrade || place != nil else {
             failover?.end()

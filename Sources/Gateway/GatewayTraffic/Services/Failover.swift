@@ -15,11 +15,10 @@ struct Failover: Sendable {
 
     private let traffic: ServiceTraffic
     private let key: Ownership?
-    private let isIdempotent: Bool
+    private var history: AttemptHistory
     /// `nil` once the request has ended.
     private(set) var attempt: ServiceTraffic.Attempt?
-    private var tried: [String] = []
-    /// The body so far; `nil` if it is no longer at hand.
+    /// The body so far; `nil` if it is no longer buffered.
     private(set) var body: KeptBody? = KeptBody()
     /// The error of an attempt that may have been carried out.
     ///
@@ -30,9 +29,15 @@ struct Failover: Sendable {
         _ first: ServiceTraffic.Attempt,
         of traffic: ServiceTraffic,
         key: Ownership?,
-        isIdempotent: Bool
+        for request: RelayedRequest
     ) {
-        (attempt, self.traffic, self.key, self.isIdempotent) = (first, traffic, key, isIdempotent)
+        (attempt, self.traffic, self.key) = (first, traffic, key)
+        let method: AttemptHistory.Method =
+            switch request.method {
+            case .put, .delete: .idempotent
+            default: request.method.isIdempotent ? .safe : .other
+            }
+        history = AttemptHistory(method, target: request.target)
     }
 
     func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
@@ -48,23 +53,16 @@ struct Failover: Sendable {
     /// Notes the head of the response, after which the request is never repeated.
     mutating func responded(_ status: HTTPStatus) {
         body = nil
-        if let attempt { traffic.responded(attempt, isFailure: 502...504 ~= status.code) }
+        if let attempt { traffic.responded(attempt, to: history.target, status: Int(status.code)) }
     }
 
     /// Moves the request to another instance; returns its member, or `nil` if the request stays.
     mutating func move(after failure: AttemptFailure, _ problem: Problem) -> String? {
         guard let former = attempt, body != nil,
-            let next = traffic.repeated(
-                former.service,
-                key: key,
-                after: failure,
-                at: tried + [former.member],
-                isIdempotent: isIdempotent
-            )
+            let next = traffic.repeated(former, key: key, after: failure, &history)
         else { return nil }
         end(after: failure)
-        if failure == .uncertain { doubt = problem }
-        tried.append(former.member)
+        if failure.leavesDoubt { doubt = problem }
         attempt = next
         return next.member
     }
@@ -137,7 +135,7 @@ extension AttemptFailure {
             switch refusal.code {
             case .noUpstream, .unreachable: .notReached
             case .overloaded: .overloaded
-            case .broken: .uncertain
+            case .broken: .broken
             case .timeout: .timedOut
             case .notAllowed, .invalidRequest: .final
             }

@@ -8,7 +8,7 @@ import Reactor
 import ServiceRouting
 import Synchronization
 
-/// This node's requests to services: where each goes, and whether it still waits in vain.
+/// This node's requests to services: where each goes, and whether its instance hangs.
 ///
 /// Gossip probes one member in each interval, so it may need many seconds to miss a member that
 /// hangs. Therefore a member at which a request waits is pinged over its lane.
@@ -22,16 +22,20 @@ package final class ServiceTraffic: Sendable {
     struct Attempt: Sendable {
         let number: UInt64
         let service: ServiceName
-        let member: String
+        let instance: InstanceKey
         let start: Instant
+
+        var member: String { instance.member }
     }
 
     /// Tells a request that its instance hangs; `isCertain` if gossip misses the member too.
-    typealias Interruption = @Sendable (_ attempt: UInt64, _ isCertain: Bool) -> Void
+    typealias Interruption =
+        @Sendable (_ attempt: UInt64, AttemptFailure, _ isCertain: Bool) -> Void
 
     private struct Load: Sendable {
         var balancer: Balancer
         var budget: RetryBudget
+        var quick: QuickTargets = QuickTargets()
     }
 
     private struct State: Sendable {
@@ -60,29 +64,33 @@ package final class ServiceTraffic: Sendable {
         let now = MonotonicClock.now
         return state.withLock { state in
             state.loads[service.name, default: Self.newLoad(at: now)].budget.earn()
-            return choose(service, key, except: [], &state, at: now)
+            return choose(service.name, among: service.candidates, key, &state, at: now)
         }
     }
 
     /// Chooses another instance for a request that has failed; `nil` if it is not repeated.
     func repeated(
-        _ name: ServiceName,
+        _ former: Attempt,
         key: Ownership?,
         after failure: AttemptFailure,
-        at tried: [String],
-        isIdempotent: Bool
+        _ history: inout AttemptHistory
     ) -> Attempt? {
-        guard let service = access.roster.servicesSoFar[name],
-            service.candidates.contains(where: { !tried.contains($0.member) })
-        else { return nil }
+        let name: ServiceName = former.service
+        guard let all = access.roster.servicesSoFar[name]?.candidates else { return nil }
         let now = MonotonicClock.now
         return state.withLock { state in
-            let refusal = state.loads[name, default: Self.newLoad(at: now)].budget
-                .refusal(after: failure, attempts: tried.count, isIdempotent: isIdempotent, at: now)
-            if refusal == .exhausted { counts.retriesDenied.increment() }
-            guard refusal == nil else { return nil }
+            // A stalled request that cannot move stays at its instance, with its history.
+            var next: AttemptHistory = history
+            guard let quick = state.loads[name]?.quick,
+                let left = next.candidates(after: failure, at: former.instance, among: all, quick)
+            else { return nil }
+            guard state.loads[name]?.budget.pay(after: failure, at: now) == true else {
+                counts.retriesDenied.increment()
+                return nil
+            }
             counts.retries.increment()
-            return choose(service, key, except: tried, &state, at: now)
+            history = next
+            return choose(name, among: left, key, &state, at: now)
         }
     }
 
@@ -91,28 +99,24 @@ package final class ServiceTraffic: Sendable {
     }
 
     private func choose(
-        _ service: Service,
+        _ service: ServiceName,
+        among candidates: Candidates,
         _ key: Ownership?,
-        except tried: [String],
         _ state: inout State,
         at now: Instant
     ) -> Attempt? {
-        let candidates: [Balancer.Candidate] = reachable(service.candidates, except: tried)
-        let member = state.loads[service.name]?.balancer
-            .begin(among: candidates, except: tried, score: key?.score, at: now)
-        guard let member else { return nil }
+        let instance: InstanceKey? = state.loads[service]?.balancer
+            .begin(among: reachable(candidates), score: key?.score, at: now)
+        guard let instance else { return nil }
         state.lastAttempt += 1
-        return Attempt(number: state.lastAttempt, service: service.name, member: member, start: now)
+        return Attempt(number: state.lastAttempt, service: service, instance: instance, start: now)
     }
 
     /// Leaves out the members that this node cannot reach, unless no other is left to try.
-    private func reachable(_ all: [Balancer.Candidate], except tried: [String]) -> [Balancer
-        .Candidate]
-    {
+    private func reachable(_ all: Candidates) -> Candidates {
         let routes: [String: LaneRoute] = access.node.routes.all
         guard routes.values.contains(.unreachable) else { return all }
-        let reachable: [Balancer.Candidate] = all.filter { routes[$0.member] != .unreachable }
-        return reachable.allSatisfy { tried.contains($0.member) } ? all : reachable
+        return all.preferring { routes[$0.key.member] != .unreachable }
     }
 
     /// Watches the member until the attempt has a response or has ended.
@@ -121,27 +125,28 @@ package final class ServiceTraffic: Sendable {
         alarm.set(to: attempt.start + Self.watchInterval) { [weak self] in self?.lookForStalls() }
     }
 
-    /// Notes the head of a response; `isFailure` if the application says that it cannot serve.
-    func responded(_ attempt: Attempt, isFailure: Bool) {
+    /// Notes the head of a response.
+    func responded(_ attempt: Attempt, to target: QuickTargets.Digest, status: Int) {
         let now = MonotonicClock.now
-        change(attempt) { balancer in
-            guard !isFailure else { return balancer.failed(attempt.member, at: now) }
-            balancer.responded(attempt.member, after: now - attempt.start, at: now)
+        let time: Duration = now - attempt.start
+        change(attempt) { load in
+            load.balancer.responded(attempt.instance, status: status, after: time, at: now)
+            if status < 400 { load.quick.note(target, answeredAfter: time) }
         }
     }
 
     func end(_ attempt: Attempt, hasFailed: Bool) {
-        change(attempt) { balancer in
-            if hasFailed { balancer.failed(attempt.member, at: MonotonicClock.now) }
-            balancer.end(at: attempt.member)
+        change(attempt) { load in
+            if hasFailed { load.balancer.failed(attempt.instance, at: MonotonicClock.now) }
+            load.balancer.end(at: attempt.instance)
         }
     }
 
-    private func change(_ attempt: Attempt, _ body: (inout Balancer) -> Void) {
+    private func change(_ attempt: Attempt, _ body: (inout Load) -> Void) {
         state.withLock { state in
             state.waiting[attempt.number] = nil
             guard let index = state.loads.index(forKey: attempt.service) else { return }
-            body(&state.loads.values[index].balancer)
+            body(&state.loads.values[index])
         }
     }
 
@@ -157,15 +162,17 @@ package final class ServiceTraffic: Sendable {
         guard !waiting.isEmpty else { return }
         alarm.set(to: now + Self.watchInterval) { [weak self] in self?.lookForStalls() }
         let stalled = waiting.filter { now - $0.attempt.start >= Self.watchInterval }
-        let members = access.roster.soFar.snapshot
-        for (name, requests) in Dictionary(grouping: stalled, by: \.attempt.member) {
-            let offers = members.member(named: name)?.serviceOffers ?? []
-            // The node answers, but its checks say that the application hangs.
-            let hanging = offers.filter { $0.state == .failing(.timeout) }.map(\.name)
-            for (attempt, interrupt) in requests where hanging.contains(attempt.service) {
-                interrupt(attempt.number, false)
-            }
-            guard name != members.localName, state.withLock({ $0.pinged.insert(name).inserted })
+        let catalog: ServiceCatalog = access.roster.servicesSoFar
+        var occupied: [ServiceName: Set<InstanceKey>] = [:]
+        for (attempt, interrupt) in stalled.sorted(by: { $0.attempt.number < $1.attempt.number })
+        where catalog[attempt.service]?.candidates.stalled.contains(attempt.instance) == true {
+            let isOldest: Bool = occupied[attempt.service, default: []].insert(attempt.instance)
+                .inserted
+            interrupt(attempt.number, .stalled(isOldest: isOldest), false)
+        }
+        for name in Set(stalled.map(\.attempt.member)) {
+            guard name != access.roster.localName,
+                state.withLock({ $0.pinged.insert(name).inserted })
             else { continue }
             Task { await ping(name) }
         }
@@ -193,6 +200,6 @@ package final class ServiceTraffic: Sendable {
             }
             return state.waiting.values.filter { $0.attempt.member == member }
         }
-        for (attempt, interrupt) in requests { interrupt(attempt.number, isCertain) }
+        for (attempt, interrupt) in requests { interrupt(attempt.number, .uncertain, isCertain) }
     }
 }

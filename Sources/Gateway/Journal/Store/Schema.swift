@@ -171,6 +171,15 @@ enum Schema {
         INSERT INTO recipient
             SELECT recipient, count(*), sum(size) FROM outbox WHERE fate = 0 GROUP BY recipient;
         """,
+        // Keeps the registered instances of services, and the drains that outlast a restart.
+        """
+        CREATE TABLE instance (
+            service BLOB NOT NULL, id BLOB NOT NULL, number INTEGER NOT NULL,
+            registration BLOB, next_registration BLOB, replacing INTEGER NOT NULL,
+            drained INTEGER NOT NULL, replaced_by BLOB,
+            PRIMARY KEY (service, id)
+        ) STRICT;
+        """,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.

@@ -113,9 +113,9 @@ package struct ClientLimits: Equatable, Sendable {
     package var bodyProgress: Duration?
     /// Time without a request; after that the connection closes.
     ///
-    /// Shorter than that of most servers, which is 5 s or more: a request that meets the server's
-    /// close is lost.
-    package var idle: Duration = .seconds(4)
+    /// Shorter than the 2 s of gunicorn, and than any whole second that a server may be set to: a
+    /// request that meets the server's close is lost.
+    package var idle: Duration = .milliseconds(900)
     /// Bytes that may wait for `next(at:)`.
     package var readAheadBytes = 64 * 1024
 

@@ -52,7 +52,9 @@ struct Configuration: Sendable {
     var proxyAddress: ProxyAddress?
     /// The services, except for what `serviceSettings` adds.
     var services: ServiceSettings = ServiceSettings()
-    var serviceChecks: [ServiceName: String] = [:]
+    var serviceOptions: ServiceOptions = ServiceOptions()
+    /// How long requests and calls may take that are open at SIGTERM.
+    var shutdownTimeout: Duration = .seconds(5)
 
     /// `nil` for a node that answers no DNS queries.
     var dnsAddress: AddressText?

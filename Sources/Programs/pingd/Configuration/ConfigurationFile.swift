@@ -30,9 +30,8 @@ struct ConfigurationFile {
             let place = "\(path):\(key.line)"
             guard let setting = Setting.named(name) else { continue }
             guard let texts = Self.texts(value, for: setting) else {
-                let shape = setting.form == .list ? "one value or a list of values" : "one value"
                 throw .configuration(
-                    "\(place): \(name) must be \(name == "meta" ? "keys with a value each" : shape)"
+                    "\(place): \(name) must be \(Self.shape(of: setting))"
                         + Self.hint(text, line: value.line)
                 )
             }
@@ -96,6 +95,16 @@ struct ConfigurationFile {
 }
 
 extension ConfigurationFile {
+    private static func isAboutInstances(_ setting: Setting) -> Bool {
+        setting.name == "service" || Setting.ofInstances.contains(setting.name)
+    }
+
+    private static func shape(of setting: Setting) -> String {
+        if isAboutInstances(setting) { return "lines like \"NAME: VALUE\" or \"NAME/ID: VALUE\"" }
+        if setting.name == "meta" { return "keys with a value each" }
+        return setting.form == .list ? "one value or a list of values" : "one value"
+    }
+
     /// The texts of a value, none if it sets nothing; `nil` if the setting cannot have a value of
     /// this shape.
     private static func texts(_ node: YAMLNode, for setting: Setting) -> [String]? {
@@ -109,12 +118,17 @@ extension ConfigurationFile {
             let texts = items.compactMap(\.value)
             guard texts.count == items.count else { return nil }
             return texts.isEmpty && setting.permits ? [""] : texts
-        case .mapping(let tags) where ["meta", "service", "service-check"].contains(setting.name):
-            let texts = tags.compactMap { tag, value -> String? in
-                guard let name = tag.text, let text = value.value else { return nil }
-                return name + "=" + text
+        case .mapping(let pairs) where setting.name == "meta" || isAboutInstances(setting):
+            let texts: [String?] = pairs.flatMap { key, value in
+                var values: [YAMLNode] = [value]
+                if case .sequence(let items) = value.content, setting.name != "meta" {
+                    values = items
+                }
+                return values.map { item in
+                    key.text.flatMap { name in item.value.map { name + "=" + $0 } }
+                }
             }
-            return texts.count == tags.count ? texts : nil
+            return texts.contains(nil) ? nil : texts.compactMap(\.self)
         case .sequence, .mapping:
             return nil
         }
@@ -128,7 +142,9 @@ extension ConfigurationFile {
         let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {
-            case "meta", "service-check": items.allSatisfy { $0.contains("=") }
+            case "service-check-command": false
+            case "meta", "service-check", "service-check-status", "service-tags":
+                items.allSatisfy { $0.contains("=") }
             case "proxy-path": items.allSatisfy { $0.hasPrefix("/") }
             default: true
             }

@@ -132,7 +132,7 @@ enum HTTPLimitSettings: SettingGroup {
 /// The application beside this node, and what other members may ask of it.
 enum ApplicationSettings: SettingGroup {
     static let settings: [Setting] = [
-        Setting("upstream", \.proxy.upstream, .optional(.value("address", upstream)))
+        Setting("upstream", \.proxy.upstream, .optional(.value("address", upstream))).reloadable
             .help(
                 "The application beside this node, which other nodes reach as "
                     + "/proxy/NAME/…: http://HOST:PORT, https://HOST:PORT or unix:/PATH."

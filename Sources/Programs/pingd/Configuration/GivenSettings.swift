@@ -64,7 +64,7 @@ struct GivenSettings: Sendable {
         let prefix = Setting.variablePrefix
         let services = ["tcp://", "udp://", "sctp://"]
         return environment.sorted { $0.key < $1.key }.compactMap { name, value in
-            guard name.hasPrefix(prefix), !known.contains(name),
+            guard name.hasPrefix(prefix), !known.contains(name), name != prefix + "SERVICE_HOST",
                 !services.contains(where: value.hasPrefix),
                 let meant = Setting.nearest(to: String(name.dropFirst(prefix.count)), among: names)
             else { return nil }

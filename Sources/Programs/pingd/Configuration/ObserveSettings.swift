@@ -75,6 +75,7 @@ extension Configuration {
             "join": !node.join.isEmpty, "discover": discover != nil,
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
             "dns": dnsAddress != nil,
+            "service-register": !services.networks.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {

@@ -3,9 +3,11 @@
 import GatewayRequests
 import GatewayTraffic
 import HTTPClient
+import MemberAddresses
 import Memberlist
 import ServiceRouting
 import TextForms
+import Wire
 
 /// The services of this node, and the host names under which clients reach all services.
 enum ServiceSettingGroup: SettingGroup {
@@ -15,86 +17,97 @@ enum ServiceSettingGroup: SettingGroup {
                 "An application beside this node, which all nodes reach as "
                     + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
                     + "address is that of --upstream, or tcp://HOST:PORT for a program that is "
-                    + "only listed."
+                    + "only listed. Repeat the name for several instances, or write NAME/ID."
             ),
-        Setting("service-check", \.serviceChecks, .list("name=path", checks)).reloadable
+        Setting(.weight, "name=n")
             .help(
-                "Check a service with a GET request, which must get a status below 400, like "
-                    + "api=/healthz; repeatable. (default: a connection)"
+                "An instance's share of the requests, 1 to 10000, like api/canary=5; repeatable. "
+                    + "(default: 100)"
             ),
-        Setting("service-check-interval", \.services.interval, .time(intervals)).reloadable
-            .help("Time between two checks of a service. (default: 1s)"),
+        Setting(.tags, "name=tags").help("Tags of an instance, like api=v2,ssd; repeatable."),
+        Setting(.connections, "name=n")
+            .help(
+                "Most connections to an instance; further requests wait. Repeatable. "
+                    + "(default: 1024)"
+            ),
+        Setting(.check, "name=path")
+            .help(
+                "Check a service with a GET request to a path or a URL, like api=/healthz; "
+                    + "repeatable. (default: a connection)"
+            ),
+        Setting(.checkHost, "name=host")
+            .help("The Host header of a check; repeatable. (default: the instance's address)"),
+        Setting(.checkStatus, "name=statuses")
+            .help("Statuses that pass, like api=200-299,401; repeatable. (default: below 400)"),
+        Setting(.checkCommand, "name=command")
+            .help("Check a service with a shell command, which must exit with 0; repeatable."),
+        Setting(.checkInterval, "time", default: "1s")
+            .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
+        Setting(.checkTimeout, "time", default: "2s")
+            .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
+        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable
+            .help(
+                "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
+                    + "repeatable. (default: off)"
+            ),
         Setting("service-domain", \.gateway.serviceDomains, .list("domain", domains)).reloadable
             .help(
                 "On --proxy-listen, the host NAME.DOMAIN leads to the service NAME, as "
                     + "NAME.localhost does; repeatable."
             ),
+        Setting("shutdown-timeout", \.shutdownTimeout, .time(.zero ... .seconds(3_600))).reloadable
+            .help("How long open requests may go on after SIGTERM. (default: 5s)"),
     ]
 
-    private static let intervals: ClosedRange<Duration> = .milliseconds(10) ... .seconds(3_600)
-    private static let pathBytes: Int = 1_024
-
-    /// Splits `NAME=VALUE` pairs, and refuses a name that is no DNS label or comes twice.
-    private static func pairs(
-        _ texts: [String],
-        like example: String
-    ) throws(SettingError) -> [(name: ServiceName, value: String)] {
-        var seen: Set<ServiceName> = []
-        return try texts.map { text throws(SettingError) in
-            let parts = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
-            guard parts.count == 2 else {
-                throw SettingError("\(text.quoted) is not valid; write it like \(example)")
-            }
-            guard let name = ServiceName(parts[0]) else {
-                throw SettingError(
-                    "\(parts[0].quoted) is not the name of a service; use 1 to 63 letters, digits "
-                        + "and hyphens, without a hyphen at either end"
-                )
-            }
-            guard seen.insert(name).inserted else {
-                throw SettingError("the service \(name) is given twice; remove one")
-            }
-            return (name, parts[1])
+    /// Several instances of a service that have no id are named after their addresses.
+    private static func definitions(_ texts: [String]) throws(SettingError) -> [InstanceDefinition]
+    {
+        guard texts.count <= ServiceOffer.limit else {
+            throw SettingError(
+                "there are \(texts.count) instances; the limit is \(ServiceOffer.limit)"
+            )
         }
-    }
-
-    private static func definitions(_ texts: [String]) throws(SettingError) -> [ServiceDefinition] {
-        try pairs(texts, like: "api=http://127.0.0.1:3000").map { pair throws(SettingError) in
-            let isTCP = pair.value.lowercased().hasPrefix("tcp://")
-            let url = isTCP ? "http" + pair.value.dropFirst(3) : pair.value
-            guard !isTCP || HostPort(authority: url.dropFirst(7)).port != nil else {
-                throw SettingError("\(pair.value.quoted) has no port; write tcp://HOST:PORT")
-            }
-            do throws(UpstreamAddressError) {
-                return ServiceDefinition(
-                    pair.name,
-                    at: try UpstreamAddress(url),
-                    speaksHTTP: !isTCP
-                )
-            } catch .notAnAddress {
-                throw SettingError(
-                    "\(pair.value.quoted) is not the address of an application; write "
-                        + "http://HOST:PORT, https://HOST:PORT, unix:/PATH or tcp://HOST:PORT"
-                )
+        let pairs: [(scope: InstanceScope, value: String)] = try texts.map {
+            text throws(SettingError) in
+            try InstanceScope.pair(text, like: "api=http://127.0.0.1:3000")
+        }
+        let counts: [InstanceScope: Int] = Dictionary(
+            pairs.map { ($0.scope, 1) },
+            uniquingKeysWith: +
+        )
+        var seen: Set<InstanceScope> = []
+        return try pairs.map { scope, value throws(SettingError) in
+            var definition: InstanceDefinition
+            do throws(DefinitionError) {
+                definition = try InstanceDefinition(scope.service, at: value)
             } catch {
-                throw SettingError("\(pair.value.quoted) \(error.sentence.dropLast())")
+                throw SettingError("\(value.quoted) \(error.predicate)")
             }
+            definition.id =
+                scope.id ?? (counts[scope] == 1 ? .standard : id(of: definition.address))
+            let full: InstanceScope = InstanceScope(service: scope.service, id: definition.id)
+            guard seen.insert(full).inserted else {
+                throw SettingError("the instance \(full) is given twice; remove one")
+            }
+            return definition
         }
     }
 
-    private static func checks(_ texts: [String]) throws(SettingError) -> [ServiceName: String] {
-        var paths: [ServiceName: String] = [:]
-        for (name, path) in try pairs(texts, like: "api=/healthz") {
-            guard path.hasPrefix("/"), path.utf8.count <= pathBytes,
-                path.utf8.allSatisfy({ 0x21...0x7E ~= $0 })
-            else {
-                throw SettingError(
-                    "\(path.quoted) is not a path; write it like /healthz, with escapes for spaces"
-                )
+    /// `HOST-PORT`, or a hash if the address has other characters than an id.
+    private static func id(of address: UpstreamAddress) -> InstanceID {
+        var hash: FNVHash = FNVHash()
+        hash.add("\(address)".utf8)
+        return address.server.flatMap { InstanceID("\($0.host)-\($0.port)") }
+            ?? InstanceID(hash.value.hexadecimal(digits: 16)) ?? .standard
+    }
+
+    private static func networks(_ texts: [String]) throws(SettingError) -> [NetworkPrefix] {
+        try PlainText.items(texts).map { text throws(SettingError) in
+            guard let network = NetworkPrefix(cidr: text) else {
+                throw SettingError("\(text.quoted) is not a network; write it like 127.0.0.1/32")
             }
-            paths[name] = path
+            return network
         }
-        return paths
     }
 
     private static func domains(_ texts: [String]) throws(SettingError) -> [String] {
@@ -108,12 +121,14 @@ enum ServiceSettingGroup: SettingGroup {
 }
 
 extension Configuration {
-    /// The services with their checks.
+    /// The instances with their options; `checkServices()` refuses wrong ones.
     var serviceSettings: ServiceSettings {
         var settings = services
-        for index in settings.definitions.indices {
-            settings.definitions[index].checkPath = serviceChecks[settings.definitions[index].name]
+        settings.definitions = services.definitions.map {
+            (try? serviceOptions.applied(to: $0)) ?? $0
         }
+        (settings.upstream, settings.defaults) = (proxy.upstream, serviceOptions.defaults)
+        settings.listeners = [HostPort.text(host: bind.address, port: bind.port)]
         settings.gossipHost = advertise?.address ?? (bind.isUnspecified ? nil : bind.address)
         settings.trust = proxy.trust
         return settings
@@ -123,21 +138,22 @@ extension Configuration {
     func serviceSettings(runningAs current: Configuration) -> ServiceSettings {
         var settings = serviceSettings
         settings.gossipHost = current.serviceSettings.gossipHost
+        settings.listeners = current.serviceSettings.listeners
         return settings
     }
 
-    /// Refuses checks without their service, and services that other nodes could not use.
+    /// Refuses wrong options, and services that other nodes could not use.
     func checkServices() throws(StartFailure) {
         func refuse(_ name: String, _ sentence: String) -> StartFailure {
             StartFailure(SettingError(sentence), at: given.origin(of: [name]))
         }
-        for name in serviceChecks.keys.sorted() {
-            guard let service = services.definitions.first(where: { $0.name == name }) else {
-                throw refuse("service-check", "there is no service \(name); add it with --service")
-            }
-            guard service.speaksHTTP else {
-                throw refuse("service-check", "\(name) has a tcp:// address, which has no paths")
-            }
+        do {
+            try serviceOptions.check(against: services.definitions)
+        } catch {
+            throw refuse(error.option.settingName, error.sentence)
+        }
+        if !node.lanes, !services.networks.isEmpty {
+            throw refuse("service-register", "instances need lanes; leave out --no-lanes")
         }
         if !node.lanes, services.definitions.contains(where: \.speaksHTTP) {
             throw refuse("service", "requests reach a service over lanes; leave out --no-lanes")

@@ -107,7 +107,8 @@ extension Configuration {
         }
         guard
             proxy.upstream?.isSecure == true
-                || services.definitions.contains(where: \.address.isSecure)
+                || !services.networks.isEmpty
+                || serviceSettings.definitions.flatMap(\.addresses).contains(where: \.isSecure)
         else {
             guard upstreamAuthorities == nil else {
                 throw StartFailure(

@@ -3,6 +3,7 @@
 import GatewayCluster
 import GatewayMessages
 import GatewayRequests
+import GatewayTraffic
 import Journal
 import Logging
 import Reactor
@@ -56,6 +57,12 @@ extension Daemon {
         } catch {
             throw StartFailure(error)
         }
+    }
+
+    /// Reads the registered instances and the drains from before a restart.
+    func makeInstanceStore(_ journal: JournalStore?) async throws(StartFailure) -> InstanceStore? {
+        guard let journal else { return nil }
+        do { return try await InstanceStore(journal) } catch { throw StartFailure(error) }
     }
 
     /// Makes the history of members, which goes on in the journal if there is one.

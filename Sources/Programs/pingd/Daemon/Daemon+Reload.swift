@@ -64,7 +64,9 @@ extension Daemon {
         if hasTags == true { refused.remove("meta") }
         let hasServices: Bool = !isWaiting || adopt(services, gateway)
         if !hasServices {
-            refused.formUnion(["service", "service-check", "service-check-interval"])
+            refused.formUnion(
+                Setting.ofInstances.union(["service", "service-register", "upstream"])
+            )
         }
         let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }

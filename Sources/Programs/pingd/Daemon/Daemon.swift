@@ -14,9 +14,7 @@ import TLS
 struct Daemon: Sendable {
     /// The time limit for leaving the cluster.
     private static let leaveTimeout = Duration.seconds(5)
-    /// How long requests and calls may take that are open when the end begins.
-    private static let requestGrace = Duration.seconds(5)
-    /// How long requests may take that came later.
+    /// How long requests may take that came after `--shutdown-timeout`.
     private static let lastRequestGrace = Duration.seconds(1)
 
     let configuration: Configuration
@@ -53,8 +51,9 @@ struct Daemon: Sendable {
                 return .success(.done)
             }
             let (node, gateway) = try await start(journal)
-            let exitStatus = await attend(node, gateway)
-            await stop(node, gateway)
+            var current: Configuration = configuration
+            let exitStatus = await attend(node, gateway, &current)
+            await stop(node, gateway, grace: current.shutdownTimeout)
             return .success(exitStatus)
         } catch {
             return .failure(error)
@@ -82,7 +81,8 @@ struct Daemon: Sendable {
         try makeKeyring()
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
-        parts.proxy = try makeProxy()
+        parts.proxy = ProxyBackend(configuration.proxy, of: configuration.node.name)
+        parts.instances = try await makeInstanceStore(journal)
         parts.hooks = gatewayHooks(journal)
         parts.dns = try await awaitingAddress(configuration.startDNS)
         parts.formerMembers = try await formerMembers(in: journal)
@@ -138,17 +138,6 @@ struct Daemon: Sendable {
                 "advertised": "\(node.advertisedAddress)",
             ]
         )
-    }
-
-    private func makeProxy() throws(StartFailure) -> ProxyBackend {
-        do {
-            return try ProxyBackend(configuration.proxy, of: configuration.node.name)
-        } catch {
-            throw StartFailure(
-                sentence: "cannot start a thread for the application: \(error) (--upstream)",
-                exitStatus: .system
-            )
-        }
     }
 
     /// Warns of settings that work, but are probably mistakes.
@@ -210,7 +199,9 @@ struct Daemon: Sendable {
     }
 
     /// Handles events until one ends the program, and returns the exit code.
-    private func attend(_ node: Node, _ gateway: Gateway) async -> DaemonExit {
+    private func attend(_ node: Node, _ gateway: Gateway, _ current: inout Configuration) async
+        -> DaemonExit
+    {
         if configuration.joinOnce {
             let (addresses, post) = (configuration.node.join, post)
             Task { post(.joinEnded(await node.join(addresses))) }
@@ -229,7 +220,7 @@ struct Daemon: Sendable {
         }
         // With `--join-once` the node is ready when it has joined.
         if !configuration.joinOnce { supervisor.ready(status(of: node)) }
-        var (current, reloads) = (configuration, ReloadQueue())
+        var reloads: ReloadQueue = ReloadQueue()
         for await event in events {
             switch event {
             case .stop(let signal):
@@ -268,9 +259,10 @@ struct Daemon: Sendable {
     /// Drains the services, finishes the calls, leaves the cluster, and closes the API.
     ///
     /// Members of the first release cut calls off when they hear that this node has left.
-    private func stop(_ node: Node, _ gateway: Gateway) async {
-        let end = ContinuousClock.now + Self.requestGrace
+    private func stop(_ node: Node, _ gateway: Gateway, grace: Duration) async {
+        let end = ContinuousClock.now + grace
         supervisor.stopping("leaving the cluster")
+        supervisor.extendTimeout(by: grace + Self.leaveTimeout * 3)
         gateway.announceEnd()
         await gateway.drainServices()
         await gateway.finishEvents()

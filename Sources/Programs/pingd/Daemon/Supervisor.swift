@@ -34,6 +34,11 @@ struct Supervisor: Sendable {
 
     func stopping(_ status: String) { notify(["STOPPING=1", "STATUS=\(status)"]) }
 
+    /// Keeps the unit's `TimeoutStopSec` from cutting a long shutdown short.
+    func extendTimeout(by time: Duration) {
+        notify(["EXTEND_TIMEOUT_USEC=\(time.components.seconds * 1_000_000)"])
+    }
+
     func status(_ status: String) { notify(["STATUS=\(status)"]) }
 
     func alive() { notify(["WATCHDOG=1"]) }

@@ -72,6 +72,15 @@ char **clinux_arguments(int *count);
 /// its container, or PR_SET_CHILD_SUBREAPER was set before exec.
 int clinux_adopts_orphans(void);
 
+/// Starts `/bin/sh -c command` in a process group of its own, without input, with default signals
+/// and with no descriptor of this process. `output` does not block, and gets both of its outputs.
+/// Returns 0 or an errno.
+int clinux_spawn_shell(const char *command, char *const *environment, pid_t *child, int *output);
+
+/// The exit code of a child, or 128 plus the number of a signal; -1 while it runs. The child is not
+/// reaped, so that the number of its group stays taken.
+int clinux_exit_code(pid_t child);
+
 /// A pointer that each thread has for itself; NULL until it is set.
 void clinux_set_thread_pointer(void *pointer);
 void *clinux_thread_pointer(void);

@@ -5,14 +5,14 @@ import HTTP1
 import Reactor
 import Synchronization
 
-/// The connections and the requests of one upstream, on its thread.
+/// The connections and the requests of one upstream, on the `UpstreamThread`.
 ///
 /// `UpstreamClient` hands it the requests.
-final class UpstreamLoop {
+final class UpstreamPool {
+    private let number: UInt64
+    private let shared: UpstreamPools
     let loop: EventLoop
     let settings: UpstreamSettings
-    /// The buffer for reads, except of content alone.
-    let buffer: UnsafeMutableRawBufferPointer
     private let resolver: UpstreamResolver?
     private let counters: UpstreamCounters
     private var addresses: [SocketAddress] = []
@@ -30,27 +30,27 @@ final class UpstreamLoop {
     private var isBacklogFull = false
     private var isStopped = false
 
-    private static let bufferBytes = 128 * 1024
     /// The pause before a unix socket without room is tried again.
     private static let backlogPause = Duration.milliseconds(5)
 
     init(
-        _ loop: EventLoop,
+        _ number: UInt64,
+        among shared: UpstreamPools,
+        on loop: EventLoop,
         settings: UpstreamSettings,
         resolver: UpstreamResolver?,
         counters: UpstreamCounters
     ) {
-        self.loop = loop
+        (self.number, self.shared, self.loop) = (number, shared, loop)
         self.settings = settings
         self.resolver = resolver
         self.counters = counters
-        buffer = .allocate(byteCount: Self.bufferBytes, alignment: 16)
     }
 
-    deinit { buffer.deallocate() }
+    var buffer: UnsafeMutableRawBufferPointer { shared.buffer }
 
     func begin() {
-        if let address = settings.address.literal {
+        if let address = settings.destination ?? settings.address.literal {
             addresses = [address]
         } else {
             lookUp()
@@ -198,6 +198,8 @@ final class UpstreamLoop {
         idle.append(connection)
     }
 
+    func closeIdle() { for connection in idle { connection.close() } }
+
     func closed(_ connection: UpstreamConnection) {
         idle.removeAll { $0 === connection }
         count { $0.open -= 1 }
@@ -250,9 +252,9 @@ final class UpstreamLoop {
             return
         }
         isLookingUp = true
-        let remote = loop.remote
+        let handle: PoolHandle = PoolHandle(number: number, remote: loop.remote)
         resolver.resolve(host, port: port) { result in
-            remote.post { loop in (loop.resident as? UpstreamLoop)?.found(result) }
+            handle.post { $0.found(result) }
         }
     }
 
@@ -276,123 +278,13 @@ final class UpstreamLoop {
         guard !isStopped else { return }
         isStopped = true
         for exchange in Array(exchanges.values) { fail(exchange, .stopped) }
-        for connection in idle { connection.close() }
-        resolver?.stop()
-        loop.stop()
+        closeIdle()
+        shared.pools[number] = nil
     }
 
     private var openConnections: Int { counters.values.withLock { $0.open } }
 
     private func count(_ change: (inout UpstreamStatistics) -> Void) {
         counters.values.withLock { change(&$0) }
-    }
-}
-
-/// The state of one request, until its end.
-final class ActiveRequest {
-    let id: UInt64
-    let request: ClientRequest
-    /// The end of its wait for a connection.
-    let deadline: Instant
-    private let upstream: UpstreamLoop
-    private let listener: UpstreamClient.Listener
-    var purpose: RequestPurpose = .relay
-    /// The connection that is used or being made for it.
-    var connection: UpstreamConnection?
-    /// Whether `connection` has got its head.
-    var isSent = false
-    /// The number of addresses that were tried.
-    var attempts = 0
-    var isRetried = false
-    private(set) var isOver = false
-    /// Bytes of the response's body that were delivered and not consumed.
-    private(set) var unconsumed = 0
-    /// Bytes of the request's body that were written and not taken.
-    private var untaken = 0
-    /// The body that was written before there was a connection.
-    private var held: [[UInt8]] = []
-    private var heldEnd: HeaderFields?
-    private var events: [UpstreamEvent] = []
-
-    init(
-        _ id: UInt64,
-        _ request: ClientRequest,
-        upstream: UpstreamLoop,
-        listener: @escaping UpstreamClient.Listener
-    ) {
-        self.id = id
-        self.request = request
-        self.upstream = upstream
-        self.listener = listener
-        deadline = upstream.loop.now + upstream.settings.waitingTime
-    }
-
-    /// Whether sending the request again has no effect beyond that of sending it once.
-    var mayRetry: Bool { !isRetried && request.method.isIdempotent && request.hasNoContent }
-
-    // MARK: Calls through `UpstreamRequest`
-
-    func write(_ content: [UInt8]) {
-        untaken += content.count
-        guard untaken <= UpstreamSettings.writeWindow else {
-            return upstream.fail(self, .windowExceeded)
-        }
-        guard isSent, let connection else {
-            held.append(content)
-            return
-        }
-        connection.write(content)
-    }
-
-    func finish(_ trailers: HeaderFields) {
-        guard isSent, let connection else {
-            heldEnd = trailers
-            return
-        }
-        connection.endRequest(trailers)
-    }
-
-    func consume(_ count: Int) {
-        unconsumed -= min(max(0, count), unconsumed)
-        connection?.scheduleEndOfTurn()
-    }
-
-    func cancel() {
-        events = []
-        upstream.remove(self)
-    }
-
-    // MARK: Events
-
-    /// Returns the body that was written before there was a connection.
-    func takeHeld() -> (content: [[UInt8]], end: HeaderFields?) {
-        defer { (held, heldEnd) = ([], nil) }
-        return (held, heldEnd)
-    }
-
-    /// Queues `event` until `deliver`.
-    func report(_ event: UpstreamEvent) {
-        guard !isOver else { return }
-        switch event {
-        case .body(let content): unconsumed += content.count
-        case .taken(let count): untaken -= count
-        default: break
-        }
-        events.append(event)
-    }
-
-    /// Accepts no further event.
-    func end() {
-        isOver = true
-        connection = nil
-        (held, heldEnd) = ([], nil)
-    }
-
-    /// Passes the queued events to the listener.
-    func deliver() {
-        guard !events.isEmpty else { return }
-        let events = events
-        self.events = []
-        listener(events)
     }
 }

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HTTPClient
+import Reactor
+import Synchronization
+
+/// The program at one address of an instance, with the requests that this node relays to it.
+final class Application: Sendable {
+    /// What `LocalServices` has to know, on any thread.
+    enum Event: Sendable {
+        case refused(UpstreamError)
+        /// The last request has ended, during a drain.
+        case drained
+    }
+
+    private struct State: Sendable {
+        var open: Int = 0
+        var lastResponse: Instant = MonotonicClock.now
+        var isDraining: Bool = false
+        /// What ends each WebSocket and event stream.
+        var streams: [ObjectIdentifier: @Sendable () -> Void] = [:]
+        var streamsEnd: Instant?
+    }
+
+    let backend: ProxyBackend
+    private let report: @Sendable (Application, Event) -> Void
+    private let state: Mutex<State> = Mutex(State())
+
+    init(_ backend: ProxyBackend, report: @escaping @Sendable (Application, Event) -> Void) {
+        (self.backend, self.report) = (backend, report)
+    }
+
+    var open: Int { state.withLock { $0.open } }
+
+    /// Whether open requests may explain a check that times out.
+    var isBusy: Bool {
+        state.withLock {
+            $0.open > 0 && MonotonicClock.now - $0.lastResponse < backend.settings.timeout
+        }
+    }
+
+    /// Notes a response, to a request or to a check.
+    func responded() { state.withLock { $0.lastResponse = MonotonicClock.now } }
+
+    /// Says whether somebody waits for the last request, and when streams are ended for that.
+    func setDraining(_ isDraining: Bool, streamsEnd: Instant?) {
+        let former: Instant? = state.withLock { state in
+            state.isDraining = isDraining
+            return exchange(&state.streamsEnd, with: streamsEnd)
+        }
+        if let streamsEnd, streamsEnd != former { endStreams(at: streamsEnd) }
+    }
+
+    private func endStreams(at time: Instant) {
+        backend.upstream?.thread.after(max(.zero, time - MonotonicClock.now)) { [weak self] in
+            let ends: [@Sendable () -> Void]? = self?.state.withLock {
+                $0.streamsEnd == time ? Array(exchange(&$0.streams, with: [:]).values) : []
+            }
+            for end in ends ?? [] { end() }
+        }
+    }
+
+    /// Stands for a request to the application, which is open until this is released.
+    final class OpenRequest: Sendable {
+        let application: Application
+
+        init(at application: Application) {
+            self.application = application
+            application.state.withLock { $0.open += 1 }
+        }
+
+        deinit {
+            let identity: ObjectIdentifier = ObjectIdentifier(self)
+            let isDrained: Bool = application.state.withLock { state in
+                state.open -= 1
+                if !state.streams.isEmpty { state.streams[identity] = nil }
+                return state.open == 0 && state.isDraining
+            }
+            if isDrained { application.report(application, .drained) }
+        }
+
+        func responded() { application.responded() }
+
+        /// Notes that the response is a stream, which a drain may stop with `end`.
+        func streams(until end: @escaping @Sendable () -> Void) {
+            let time: Instant? = application.state.withLock { state in
+                state.streams[ObjectIdentifier(self)] = end
+                return state.streamsEnd
+            }
+            if let time { application.endStreams(at: time) }
+        }
+
+        func failed(_ error: UpstreamError) {
+            if error.isRefusal { application.report(application, .refused(error)) }
+        }
+    }
+}
+
+extension UpstreamError {
+    var isRefusal: Bool { if case .unreachable = self { true } else { false } }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayCluster
+import Logging
+import ServiceRouting
+
+/// The log lines about this node's instances.
+struct InstanceLog {
+    let logger: Logger
+
+    func logChanges(from former: InstanceTable, to table: InstanceTable, at now: Instant) {
+        for instance in table.all where instance.drain != .removed {
+            logChange(from: former[instance.name], to: instance)
+        }
+        for instance in former.all where instance.drain != .removed {
+            guard table[instance.name].map({ $0.drain == .removed }) ?? true else { continue }
+            if let expiry = instance.expiry, expiry <= now {
+                logger.warning("registration has expired", metadata: instance.name.metadata())
+            } else {
+                logger.info("instance is removed", metadata: instance.name.metadata())
+            }
+        }
+    }
+
+    private func logChange(from former: LocalInstance?, to instance: LocalInstance) {
+        let name: InstanceName = instance.name
+        let definition: InstanceDefinition = instance.serving.definition
+        if former == nil, instance.isRegistered {
+            logger.info("instance is registered", metadata: name.metadata(address: definition.url))
+        } else if let former, former.serving.definition.address != definition.address {
+            logger.info(
+                "instance has a new address",
+                metadata: name.metadata(address: definition.url)
+            )
+        }
+        guard instance.shown != former?.shown ?? .starting, name != .upstream else { return }
+        if case .failing = instance.shown {
+            logger.warning(
+                "service is failing",
+                metadata: name.metadata(reason: instance.serving.failure ?? instance.shown.reason)
+            )
+        } else {
+            let reason: String? = instance.replacedBy.map { "The instance \($0) has replaced it." }
+            logger.info(
+                "service is \(ServiceInstance.Health(instance.shown).rawValue)",
+                metadata: name.metadata(reason: reason)
+            )
+        }
+    }
+
+    /// Says that a changed address does not serve.
+    func logFailure(ofNext target: InstanceTarget) {
+        guard let failure = target.failure else { return }
+        logger.warning(
+            "the former address serves until the new one passes its check",
+            metadata: InstanceName(target.definition).metadata(
+                address: target.definition.url,
+                reason: failure
+            )
+        )
+    }
+}
+
+extension InstanceName {
+    func metadata(address: String? = nil, reason: String? = nil) -> Logger.Metadata {
+        let values: [String: String?] = [
+            "name": service.text, "instance": id == .standard ? nil : id.text, "address": address,
+            "reason": reason,
+        ]
+        return values.compactMapValues { $0.map(Logger.MetadataValue.string) }
+    }
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+import GatewayRequests
+package import Journal
+import Logging
+import ServiceRouting
+import Synchronization
+
+/// Keeps registrations and persistent drains in the journal, for `LocalServices`.
+package final class InstanceStore: Sendable {
+    private let journal: JournalStore
+    /// The rows as they are once all writes have succeeded.
+    private let rows: Mutex<[InstanceName: StoredInstance]>
+    private let openWrites: Atomic<Int> = Atomic(0)
+    /// Whether a write has failed, so that the next one replaces all rows.
+    private let isBehind: Atomic<Bool> = Atomic(false)
+
+    package init(_ journal: JournalStore) async throws(JournalError) {
+        var found: [InstanceName: StoredInstance] = [:]
+        for row in try await journal.perform(.instances()) {
+            guard let service = ServiceName(row.service), let id = InstanceID(row.id) else {
+                continue
+            }
+            found[InstanceName(service, id)] = row
+        }
+        self.journal = journal
+        rows = Mutex(found)
+    }
+
+    /// Whether the journal has all changes so far.
+    var isCurrent: Bool {
+        openWrites.load(ordering: .sequentiallyConsistent) == 0
+            && !isBehind.load(ordering: .sequentiallyConsistent)
+    }
+
+    /// Adds what the last run has stored; each time to live begins again.
+    func restore(
+        into table: inout InstanceTable,
+        _ factory: TargetFactory,
+        at now: Instant,
+        _ logger: Logger
+    ) {
+        for (name, row) in rows.withLock({ $0 }) {
+            do throws(Problem) {
+                for body in [row.registration, row.nextRegistration].compactMap(\.self) {
+                    let registration: Registration = try Registration(
+                        body,
+                        of: name,
+                        defaults: factory.settings.defaults
+                    )
+                    try table.register(registration, factory, at: now)
+                }
+                table[name]?.number = row.number
+                table[name]?.isReplacing = row.isReplacing
+                if row.isDrained { table[name]?.drain = .asked(persists: true) }
+                if let id = row.replacedBy.flatMap({ InstanceID($0) }) {
+                    table[name]?.drain = .replaced(by: id)
+                }
+            } catch {
+                logger.warning(
+                    "a registration is dropped",
+                    metadata: name.metadata(reason: error.body.detail)
+                )
+            }
+        }
+    }
+
+    /// Writes what has changed, in the background.
+    func save(_ table: InstanceTable) {
+        var wanted: [InstanceName: StoredInstance] = [:]
+        for instance in table.all { wanted[instance.name] = Self.row(of: instance) }
+        rows.withLock { rows in
+            guard wanted != rows else { return }
+            write(wanted, after: exchange(&rows, with: wanted)) {}
+        }
+    }
+
+    /// Waits for the writes so far, and repeats those that have failed; returns `isCurrent`.
+    func flush(within timeout: Duration) async -> Bool {
+        guard !isCurrent else { return true }
+        let (ends, continuation) = AsyncStream<Void>.makeStream()
+        rows.withLock { write($0, after: $0) { continuation.yield() } }
+        return await ends.next(within: timeout) != nil
+            && !isBehind.load(ordering: .sequentiallyConsistent)
+    }
+
+    private func write(
+        _ wanted: [InstanceName: StoredInstance],
+        after former: [InstanceName: StoredInstance],
+        then completion: @escaping @Sendable () -> Void
+    ) {
+        openWrites.add(1, ordering: .sequentiallyConsistent)
+        let isWhole: Bool = isBehind.exchange(false, ordering: .sequentiallyConsistent)
+        let changed: [StoredInstance] = wanted.compactMap { isWhole || former[$0] != $1 ? $1 : nil }
+        let removed: [StoredInstance] = former.compactMap { wanted[$0] == nil ? $1 : nil }
+        journal.perform(.storeInstances(changed, removing: isWhole ? nil : removed)) { [self] in
+            if case .failure = $0 { isBehind.store(true, ordering: .sequentiallyConsistent) }
+            openWrites.subtract(1, ordering: .sequentiallyConsistent)
+            completion()
+        }
+    }
+
+    private static func row(of instance: LocalInstance) -> StoredInstance? {
+        var row: StoredInstance = StoredInstance(
+            service: instance.name.service.text,
+            id: instance.name.id.text
+        )
+        row.isDrained = instance.drain == .asked(persists: true)
+        row.replacedBy = instance.replacedBy?.text
+        guard instance.latest.registration != nil, instance.drain != .removed else {
+            return row.isDrained || row.replacedBy != nil ? row : nil
+        }
+        (row.number, row.isReplacing) = (instance.number, instance.isReplacing)
+        row.registration = instance.serving.registration?.body
+        row.nextRegistration = instance.next?.registration?.body
+        return row
+    }
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayRequests
+import HTTPClient
+import Reactor
+import ServiceRouting
+
+/// The instances of this node, and the rules by which they come, replace each other, and go.
+struct InstanceTable: Sendable {
+    private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
+
+    subscript(name: InstanceName) -> LocalInstance? {
+        get { services[name.service]?[name.id] }
+        set {
+            services[name.service, default: [:]][name.id] = newValue
+            if services[name.service]?.isEmpty == true { services[name.service] = nil }
+        }
+    }
+
+    /// All instances in any order, also removed ones that still have requests.
+    var all: [LocalInstance] { services.values.flatMap(\.values) }
+
+    /// The instances of a service by id, also removed ones that still have requests.
+    func instances(of service: ServiceName) -> [LocalInstance] {
+        guard let group = services[service] else { return [] }
+        return group.keys.sorted().compactMap { group[$0] }
+    }
+
+    func isAlone(_ name: InstanceName) -> Bool { services[name.service]?.count == 1 }
+
+    func offers(gossipHost: String?) -> [ServiceOffer] {
+        services.keys.sorted().filter { $0 != .upstream }.flatMap { service in
+            let shown: [LocalInstance] = instances(of: service).filter { $0.drain != .removed }
+            return shown.map { $0.offer(isAlone: shown.count == 1, gossipHost: gossipHost) }
+        }
+    }
+
+    /// Counts the requests to these instances, and those to `--upstream` if it has such an address.
+    func open(at instances: [LocalInstance]) -> Int {
+        let shared: Int = sharesUpstream(instances) ? self[.upstream]?.open ?? 0 : 0
+        return instances.reduce(shared) { $0 + $1.open }
+    }
+
+    private func sharesUpstream(_ instances: [LocalInstance]) -> Bool {
+        let address: UpstreamAddress? = self[.upstream]?.serving.definition.address
+        return instances.contains { $0.serving.definition.address == address }
+    }
+
+    /// Whether an instance is healthy, and whatever it has replaced can be stopped.
+    func isSettled(_ name: InstanceName) -> Bool {
+        guard let instance = self[name], instance.isConfirmed, instance.shown == .healthy,
+            !instance.isReplacing, !instance.hasFormerRequests
+        else { return false }
+        return services[name.service]?.values.contains { $0.replacedBy == name.id && $0.open > 0 }
+            != true
+    }
+
+    /// Chooses the application for a request to an instance, or to any instance of a service.
+    ///
+    /// The caller hears of a change later than this node, so another instance stands in for one
+    /// that is not healthy. Without one, a failing instance is tried: it may have just recovered.
+    func application(for service: ServiceName, _ id: InstanceID?) -> Application? {
+        guard let group = services[service] else { return nil }
+        func weight(_ index: Dictionary<InstanceID, LocalInstance>.Index, if state: ServiceState)
+            -> Int
+        {
+            guard group.values[index].state == state,
+                group.values[index].serving.definition.speaksHTTP
+            else { return 0 }
+            return group.values[index].serving.definition.weight
+        }
+        let named: Dictionary<InstanceID, LocalInstance>.Index? =
+            id.map(group.index(forKey:)) ?? (group.count == 1 ? group.startIndex : nil)
+        for state in [ServiceState.healthy, .failing(.busy)] {
+            if let named, weight(named, if: state) > 0 {
+                return group.values[named].serving.application
+            }
+            let total: Int = group.indices.reduce(0) { $0 + weight($1, if: state) }
+            var ticket: Int = total > 0 ? .random(in: 0..<total) : 0
+            for index in group.indices {
+                ticket -= weight(index, if: state)
+                if ticket < 0 { return group.values[index].serving.application }
+            }
+        }
+        guard let instance = named.map({ group.values[$0] }), instance.drain == nil,
+            instance.serving.definition.speaksHTTP
+        else { return nil }
+        return instance.serving.application
+    }
+
+    // MARK: Changes
+
+    /// Applies the settings; registered instances stay as far as the settings allow them.
+    mutating func adopt(_ factory: TargetFactory) throws(Problem) {
+        let settings: ServiceSettings = factory.settings
+        let definitions: [InstanceDefinition] =
+            settings.definitions
+            + (settings.upstream.map { [InstanceDefinition(.upstream, at: $0)] } ?? [])
+        let wanted: Set<InstanceName> = Set(definitions.map(InstanceName.init))
+        var outgoing: [ServiceName: [LocalInstance]] = [:]
+        for instance in all where instance.drain != .removed && !wanted.contains(instance.name) {
+            if !instance.isRegistered {
+                outgoing[instance.name.service, default: []].append(instance)
+            } else if [instance.serving, instance.latest].contains(where: {
+                (try? settings.checkRegistration(of: $0.definition)) == nil
+            }) {
+                remove(instance.name, streamsEnd: nil)
+            }
+        }
+        let succeeded: Set<ServiceName> = Set(wanted.filter { self[$0] == nil }.map(\.service))
+        for definition in definitions {
+            try define(definition, nil, after: outgoing[definition.name] ?? [], factory)
+        }
+        for instance in outgoing.values.joined() {
+            let staysOn: Bool = instance.isOutgoing || succeeded.contains(instance.name.service)
+            if staysOn {
+                self[instance.name]?.isOutgoing = true
+            } else {
+                remove(instance.name, streamsEnd: nil)
+            }
+        }
+    }
+
+    /// Adds or changes an instance that a client describes.
+    mutating func register(_ registration: Registration, _ factory: TargetFactory, at now: Instant)
+        throws(Problem)
+    {
+        let name: InstanceName = InstanceName(registration.definition)
+        let former: LocalInstance? = self[name].flatMap { $0.drain == .removed ? nil : $0 }
+        guard former?.isRegistered != false else { throw .instanceOfSettings(name) }
+        try factory.settings.checkRegistration(of: registration.definition)
+        try define(registration.definition, registration, after: [], factory)
+        guard var instance = self[name] else { return }
+        instance.expiry = registration.timeToLive.map { now + $0 }
+        instance.isReplacing = registration.replaces && instance.replacedBy == nil
+        // A renewed instance keeps its place, so that a slow deploy does not replace a later one.
+        if former == nil || (instance.isReplacing && registration.timeToLive == nil) {
+            instance.number = 1 + (services[name.service]?.values.map(\.number).max() ?? 0)
+        }
+        self[name] = instance
+    }
+
+    private mutating func define(
+        _ definition: InstanceDefinition,
+        _ registration: Registration?,
+        after outgoing: [LocalInstance],
+        _ factory: TargetFactory
+    ) throws(Problem) {
+        let name: InstanceName = InstanceName(definition)
+        guard var instance = self[name] else {
+            let target: InstanceTarget = try factory.target(
+                definition,
+                registration,
+                isSuccessor: !outgoing.isEmpty
+            )
+            self[name] = LocalInstance(target, number: 0)
+            // An application that only gets another id stays drained.
+            self[name]?.drain =
+                outgoing.first { $0.serving.definition.url == definition.url }?.drain
+            return
+        }
+        // A reload or a renewal must not bring a replaced instance back.
+        let isAnew: Bool =
+            instance.latest.definition.url != definition.url
+            || (registration != nil && registration?.timeToLive == nil)
+        let returns: Bool = instance.drain == .removed || (instance.replacedBy != nil && isAnew)
+        try instance.redefine(definition, registration, factory)
+        instance.isOutgoing = false
+        if registration == nil {
+            (instance.number, instance.expiry, instance.isReplacing) = (0, nil, false)
+        }
+        self[name] = instance
+        if returns { try resume(name, factory) }
+    }
+
+    /// Ends a drain; only a check that begins now makes the instance healthy.
+    mutating func resume(_ name: InstanceName, _ factory: TargetFactory) throws(Problem) {
+        guard var instance = self[name] else { return }
+        instance.switchAddress(at: MonotonicClock.now)
+        if instance.drain != nil { instance.serving.health = CheckedHealth() }
+        try factory.recheck(&instance.serving)
+        (instance.drain, instance.streamsEnd) = (nil, nil)
+        self[name] = instance
+    }
+
+    mutating func remove(_ name: InstanceName, streamsEnd: Instant?) {
+        guard var instance = self[name] else { return }
+        (instance.drain, instance.next, instance.expiry) = (.removed, nil, nil)
+        instance.streamsEnd = [instance.streamsEnd, streamsEnd].compactMap(\.self).min()
+        instance.serving.check = nil
+        self[name] = instance
+    }
+
+    /// Does what follows from the checks, the open requests and the time.
+    mutating func advance(to now: Instant) {
+        for instance in all {
+            if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
+            guard let expiry = instance.expiry, expiry <= now else { continue }
+            remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
+        }
+        for instance in all {
+            if instance.isReplacing, instance.isConfirmed { replaceOlder(than: instance, at: now) }
+            if instance.isOutgoing, !isNeeded(instance) { remove(instance.name, streamsEnd: nil) }
+        }
+        for var instance in all {
+            instance.refresh()
+            // Whoever renews a replaced instance has to learn of that, and removes it.
+            let isReplaced: Bool =
+                instance.replacedBy != nil && instance.isRegistered && instance.expiry == nil
+            let isOver: Bool = (instance.drain == .removed || isReplaced) && instance.open == 0
+            self[instance.name] = isOver ? nil : instance
+        }
+        if self[.upstream] != nil, sharesUpstream(all.filter { $0.drain != nil }) {
+            self[.upstream]?.serving.application.setDraining(true, streamsEnd: nil)
+        }
+    }
+
+    private mutating func replaceOlder(than instance: LocalInstance, at now: Instant) {
+        self[instance.name]?.isReplacing = false
+        for var older in instances(of: instance.name.service)
+        where older.number < instance.number && older.drain != .removed && older.replacedBy == nil {
+            (older.drain, older.isReplacing) = (.replaced(by: instance.name.id), false)
+            older.streamsEnd = instance.serving.registration.map { now + $0.streamTime }
+            self[older.name] = older
+        }
+    }
+
+    /// Whether an outgoing instance still serves in place of those that the settings have now.
+    private func isNeeded(_ outgoing: LocalInstance) -> Bool {
+        let successors: [LocalInstance] = instances(of: outgoing.name.service).filter {
+            !$0.isOutgoing && !$0.isRegistered && $0.drain == nil
+        }
+        return outgoing.state == .healthy && !successors.isEmpty
+            && !successors.contains { $0.state == .healthy }
+    }
+}

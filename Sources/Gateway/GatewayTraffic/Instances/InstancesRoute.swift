@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
+import HTTP1
+package import HTTPServer
+import Memberlist
+import Reactor
+import ServiceRouting
+
+/// `/services/{name}/instances/{id}`: shows, registers and removes one instance of this node.
+package struct InstancesRoute: Sendable {
+    let roster: Roster
+    let services: LocalServices
+
+    package init(roster: Roster, services: LocalServices) {
+        (self.roster, self.services) = (roster, services)
+    }
+
+    package func add(to router: inout Router) {
+        router.on(.get, "/services/{name}/instances/{id}", for: .read, respond: show)
+        router.on(.put, "/services/{name}/instances/{id}", for: .operate, handle: register)
+        router.on(.delete, "/services/{name}/instances/{id}", for: .operate, handle: remove)
+    }
+
+    private func show(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        return Response(
+            json: try body(of: try Self.name(in: request), isStored: services.store?.isCurrent)
+        )
+    }
+
+    private func register(_ request: Request) throws(Problem) -> Handling {
+        let timeout: Duration = try request.query.timeout(standard: .zero)
+        let name: InstanceName = try Self.name(in: request)
+        try request.requireJSON()
+        guard let settings = services.settings else { throw .nodeNotReached }
+        guard !settings.networks.isEmpty else {
+            throw .notRegistrable("start pingd with --service-register, such as 127.0.0.1/32")
+        }
+        let isNew: Bool = try services.register(
+            Registration(request.body, of: name, defaults: settings.defaults)
+        )
+        return .task(.instances(after: timeout)) { () async throws(Problem) in
+            let isStored: Bool? = await services.store?.flush(within: Deadline.storeTimeout)
+            if timeout > .zero {
+                await services.wait(atMost: timeout) {
+                    $0.isSettled(name) || $0[name]?.state ?? .draining == .draining
+                }
+                if services.table.isSettled(name) { await services.tellMembers() }
+            }
+            return Response(isNew ? .created : .ok, json: try body(of: name, isStored: isStored))
+        }
+    }
+
+    private func remove(_ request: Request) throws(Problem) -> Handling {
+        try request.query.allow("timeout", "endStreams")
+        let timeout: Duration = try .timeout(request.query.single("timeout") ?? "30s")
+        let streamTime: Duration =
+            try request.query.single("endStreams").map(Registration.streamTime)
+            ?? Registration.standardStreamTime
+        let name: InstanceName = try Self.name(in: request)
+        let before: OwnInstanceBody = try body(of: name, isStored: nil)
+        try services.change { table, _ throws(Problem) in
+            guard table[name]?.isRegistered != false else { throw .instanceOfSettings(name) }
+            table.remove(name, streamsEnd: MonotonicClock.now + streamTime)
+        }
+        return .task(.instances(after: timeout)) {
+            await services.wait(atMost: timeout) { $0[name]?.drain != .removed }
+            await services.tellMembers()
+            var after: OwnInstanceBody = before
+            after.stored = await services.store?.flush(within: Deadline.storeTimeout) == true
+            (after.open, after.settled, after.expires) = (
+                services.table[name]?.open ?? 0, false, nil
+            )
+            after.instance.health = ServiceInstance.Health.draining.rawValue
+            after.instance.reason = "The instance was removed."
+            return Response(json: after)
+        }
+    }
+
+    private static func name(in request: Request) throws(Problem) -> InstanceName {
+        guard let service = ServiceName(request.parameters["name"] ?? "") else {
+            throw .invalidRequest(
+                field: "name",
+                reason: "The name of a service must be 1 to 63 letters, digits and hyphens, "
+                    + "without a hyphen at either end."
+            )
+        }
+        guard let id = InstanceID(request.parameters["id"] ?? "") else {
+            throw .invalidRequest(field: "id", reason: "An id must be \(InstanceID.rule).")
+        }
+        return InstanceName(service, id)
+    }
+
+    private func body(of name: InstanceName, isStored: Bool?) throws(Problem) -> OwnInstanceBody {
+        guard services.settings != nil else { throw .nodeNotReached }
+        let table: InstanceTable = services.table
+        guard let instance = table[name] else {
+            throw .noSuchInstance(name.id.text, of: name.service.text)
+        }
+        var body: OwnInstanceBody = OwnInstanceBody(
+            service: name.service.text,
+            instance: try services.body(of: instance, roster),
+            target: instance.serving.definition.url,
+            source: instance.isRegistered ? "registration" : "settings",
+            open: instance.open
+        )
+        (body.settled, body.stored) = (
+            table.isSettled(name), instance.isRegistered && isStored == true
+        )
+        (body.nextTarget, body.checkFailure) = (
+            instance.next?.definition.url, instance.latest.failure
+        )
+        body.replacedBy = instance.replacedBy?.text
+        body.expires = instance.expiry.map {
+            let left: Int64 = ($0 - MonotonicClock.now).nanoseconds / 1_000_000
+            return Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000 + left)
+        }
+        return body
+    }
+}
+
+extension LocalServices {
+    func body(of instance: LocalInstance, _ roster: Roster) throws(Problem) -> InstanceBody {
+        guard let member = roster.localMember else { throw .nodeStopped }
+        let offer: ServiceOffer = instance.offer(
+            isAlone: table.isAlone(instance.name),
+            gossipHost: settings?.gossipHost
+        )
+        return InstanceBody(ServiceInstance(member: member, offer: offer))
+    }
+}
+
+extension Deadline {
+    /// How long a change of instances waits for the journal; a hanging disk must not stop a deploy.
+    static let storeTimeout: Duration = .seconds(2)
+
+    /// For work that waits for instances, and then for the gossip and the journal.
+    static func instances(after timeout: Duration) -> Deadline {
+        .node(after: timeout + ServiceAnnouncer.timeout + storeTimeout, cancelsWork: true)
+    }
+}

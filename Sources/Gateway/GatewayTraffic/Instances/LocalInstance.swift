@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayRequests
+import Reactor
+import ServiceRouting
+
+/// Names one instance of this node.
+struct InstanceName: Hashable, Sendable {
+    static let upstream: InstanceName = InstanceName(.upstream, .standard)
+
+    let service: ServiceName
+    let id: InstanceID
+
+    init(_ service: ServiceName, _ id: InstanceID) { (self.service, self.id) = (service, id) }
+
+    init(_ definition: InstanceDefinition) { self.init(definition.name, definition.id) }
+}
+
+/// One instance of this node, with the state that outlives changes of its definition.
+struct LocalInstance: Sendable {
+    /// Why an instance gets no new requests.
+    enum Drain: Equatable, Sendable {
+        /// Ends with `resume`, and with a restart unless it persists.
+        case asked(persists: Bool)
+        case replaced(by: InstanceID)
+        /// The instance is no longer announced, and is forgotten after its last request.
+        case removed
+    }
+
+    /// Orders the registrations; 0 for an instance of the settings.
+    var number: UInt64
+    var serving: InstanceTarget
+    /// A changed address, until its check passes.
+    var next: InstanceTarget?
+    var drain: Drain?
+    /// When the streams of a drained instance are ended; `nil` for never.
+    var streamsEnd: Instant?
+    /// Whether the instance drains the older ones as soon as it is healthy.
+    var isReplacing: Bool = false
+    /// Whether the settings no longer have the instance, which serves until another is healthy.
+    var isOutgoing: Bool = false
+    var expiry: Instant?
+    /// The applications of former addresses, until their last request.
+    private var former: [Application] = []
+    /// `state` as it was last announced, and since when it holds.
+    private(set) var shown: ServiceState = .starting
+    private var sinceUnixSeconds: Int64 = WallClock.microseconds / 1_000_000
+
+    init(_ serving: InstanceTarget, number: UInt64) {
+        (self.serving, self.number) = (serving, number)
+    }
+
+    var name: InstanceName { InstanceName(serving.definition) }
+    var latest: InstanceTarget { next ?? serving }
+    var isRegistered: Bool { serving.registration != nil }
+    var state: ServiceState { drain == nil ? serving.health.state : .draining }
+    var open: Int { former.reduce(serving.application.open) { $0 + $1.open } }
+    var hasFormerRequests: Bool { !former.isEmpty }
+    var replacedBy: InstanceID? { if case .replaced(let id) = drain { id } else { nil } }
+    /// Whether the instance takes requests at its latest address, by its present check.
+    var isConfirmed: Bool { drain == nil && next == nil && serving.isConfirmed }
+
+    func offer(isAlone: Bool, gossipHost: String?) -> ServiceOffer {
+        var offer: ServiceOffer = serving.definition.offer(
+            shown,
+            since: sinceUnixSeconds,
+            isAlone: isAlone,
+            gossipHost: gossipHost
+        )
+        offer.isRedirected = shown == .healthy && serving.result == .passed(byRedirect: true)
+        return offer
+    }
+
+    /// Applies a definition; another address waits in `next` for its check.
+    mutating func redefine(
+        _ definition: InstanceDefinition,
+        _ registration: Registration?,
+        _ factory: TargetFactory
+    ) throws(Problem) {
+        if definition.url == serving.definition.url {
+            let application: Application = serving.application
+            try factory.update(&serving, to: definition, registration)
+            if serving.application !== application { retire(application, streamsEnd: nil) }
+            next = nil
+        } else if var pending = next, definition.url == pending.definition.url {
+            try factory.update(&pending, to: definition, registration)
+            next = pending
+        } else {
+            next = try factory.target(definition, registration, isSuccessor: true)
+        }
+    }
+
+    /// Switches to the next address if it is healthy, or if the present one is of no use.
+    mutating func switchAddress(at now: Instant) {
+        let works: Bool = [.starting, .healthy, .failing(.busy)].contains(serving.health.state)
+        let isNeeded: Bool = works && drain != .removed && replacedBy == nil
+        guard let pending = next, pending.isConfirmed || !isNeeded else { return }
+        retire(serving.application, streamsEnd: pending.registration.map { now + $0.streamTime })
+        (serving, next) = (pending, nil)
+        if name == .upstream { serving.check = nil }
+        // Balancers forget the errors of the former address only for another value.
+        sinceUnixSeconds = max(sinceUnixSeconds + 1, WallClock.microseconds / 1_000_000)
+    }
+
+    private mutating func retire(_ application: Application, streamsEnd: Instant?) {
+        application.setDraining(true, streamsEnd: streamsEnd)
+        former.append(application)
+    }
+
+    /// Brings the announced state and the applications up to date.
+    mutating func refresh() {
+        serving.application.setDraining(drain != nil, streamsEnd: drain == nil ? nil : streamsEnd)
+        former.removeAll { $0.open == 0 }
+        if drain != nil, let streamsEnd {
+            for application in former { application.setDraining(true, streamsEnd: streamsEnd) }
+        }
+        defer { shown = state }
+        switch (shown, state) {
+        case (state, _), (.failing, .failing): break
+        default: sinceUnixSeconds = WallClock.microseconds / 1_000_000
+        }
+    }
+}

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+package import GatewayCluster
+package import GatewayRequests
+import HTTP1
+import HTTPServer
+package import Logging
+package import Memberlist
+import Messaging
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Owns the `InstanceTable`: announces, stores and logs its changes, and hands requests to it.
+package final class LocalServices: Sendable {
+    typealias Condition = @Sendable (InstanceTable) -> Bool
+
+    private struct State: Sendable {
+        /// `nil` until the first settings have come.
+        var settings: ServiceSettings?
+        var table: InstanceTable = InstanceTable()
+        var announced: [ServiceOffer] = []
+        var isLeaving: Bool = false
+        var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
+        var lastWaiter: UInt64 = 0
+    }
+
+    /// `nil` without a journal.
+    let store: InstanceStore?
+    private let state: Mutex<State> = Mutex(State())
+    private let announcer: ServiceAnnouncer
+    /// Gives its limits and counts to the instances; `nil` for a node that relays no requests.
+    private let proxy: ProxyBackend?
+    private let logger: Logger
+    private let alarm: Alarm = Alarm()
+
+    package init(
+        announcer: ServiceAnnouncer,
+        proxy: ProxyBackend?,
+        store: InstanceStore?,
+        logger: Logger
+    ) {
+        (self.announcer, self.proxy, self.store, self.logger) = (announcer, proxy, store, logger)
+        // Members may call the upstream before the settings come; those report a failure.
+        var first: ServiceSettings = ServiceSettings()
+        (first.upstream, first.trust) = (proxy?.settings.upstream, proxy?.settings.trust)
+        guard let factory = factory(first) else { return }
+        state.withLock { try? $0.table.adopt(factory) }
+    }
+
+    var table: InstanceTable { state.withLock { $0.table } }
+    var settings: ServiceSettings? { state.withLock { $0.settings } }
+
+    private func factory(_ settings: ServiceSettings?) -> TargetFactory? {
+        guard let proxy, let settings else { return nil }
+        return TargetFactory(
+            proxy: proxy,
+            settings: settings,
+            whenChecked: { [weak self] name, check, result in
+                self?.note(result, of: name) { $0.check === check }
+            },
+            whenReported: { [weak self] name, application, event in
+                guard case .refused(let error) = event else { return self?.advance() ?? () }
+                self?.note(CheckResult(error), of: name) {
+                    $0.application === application && $0.check != nil
+                }
+            }
+        )
+    }
+
+    // MARK: Changes
+
+    /// Applies the settings, and the first time also what the journal has.
+    package func adopt(_ settings: ServiceSettings) throws(Problem) {
+        guard let factory = factory(settings) else { return }
+        try state.withLock { state throws(Problem) in
+            var table: InstanceTable = state.table
+            try table.adopt(factory)
+            if state.settings == nil {
+                store?.restore(into: &table, factory, at: MonotonicClock.now, logger)
+            }
+            try commit(table, with: settings, &state)
+        }
+    }
+
+    /// Makes a change that a client asks for; if anything refuses it, nothing changes.
+    func change(_ body: (inout InstanceTable, TargetFactory) throws(Problem) -> Void)
+        throws(Problem)
+    {
+        try state.withLock { state throws(Problem) in
+            guard let factory = factory(state.settings) else { throw .nodeNotReached }
+            var table: InstanceTable = state.table
+            try body(&table, factory)
+            try commit(table, with: factory.settings, &state)
+        }
+    }
+
+    /// Registers an instance, or renews it; returns whether it is new.
+    func register(_ registration: Registration) throws(Problem) -> Bool {
+        let (name, now): (InstanceName, Instant) = (
+            InstanceName(registration.definition), MonotonicClock.now
+        )
+        let isRenewal: Bool = state.withLock { state in
+            guard let time = registration.timeToLive, state.table[name]?.expiry != nil,
+                state.table[name]?.latest.registration?.body == registration.body
+            else { return false }
+            state.table[name]?.expiry = now + time
+            return true
+        }
+        guard !isRenewal else { return false }
+        guard !state.withLock({ $0.isLeaving }) else { throw .server(.shuttingDown) }
+        var isNew: Bool = false
+        try change { table, factory throws(Problem) in
+            isNew = table[name].map { $0.drain == .removed } ?? true
+            try table.register(registration, factory, at: now)
+        }
+        return isNew
+    }
+
+    private func note(
+        _ result: CheckResult,
+        of name: InstanceName,
+        at matches: (InstanceTarget) -> Bool
+    ) {
+        let now: Instant = MonotonicClock.now
+        let isNews: Bool = state.withLock { state in
+            guard var instance = state.table[name] else { return false }
+            defer { state.table[name] = instance }
+            if matches(instance.serving) { return instance.serving.note(result, at: now) }
+            guard instance.next.map(matches) == true, instance.next?.note(result, at: now) == true
+            else { return false }
+            InstanceLog(logger: logger).logFailure(ofNext: instance.latest)
+            return true
+        }
+        if isNews { advance() }
+    }
+
+    /// Advances the table on another thread, once for all news until then.
+    private func advance(at time: Instant = .origin) {
+        alarm.set(to: time) { [weak self] in try? self?.change { _, _ in } }
+    }
+
+    /// The caller holds the lock, so that an older state never replaces a newer one.
+    private func commit(
+        _ changed: InstanceTable,
+        with settings: ServiceSettings,
+        _ state: inout State
+    ) throws(Problem) {
+        var table: InstanceTable = changed
+        let now: Instant = MonotonicClock.now
+        for instance in table.all
+        where state.isLeaving && instance.drain == nil && instance.name != .upstream {
+            table[instance.name]?.drain = .asked(persists: false)
+        }
+        table.advance(to: now)
+        let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
+        guard offers.count <= ServiceOffer.limit else { throw .instanceLimit }
+        do throws(Problem) {
+            if offers != state.announced { try announcer.announce(offers) }
+        } catch {
+            // A node that has left announces nothing, but its drains go on.
+            if !state.isLeaving { throw error }
+        }
+        InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
+        store?.save(table)
+        (state.table, state.announced, state.settings) = (table, offers, settings)
+        for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
+        if let expiry = table.all.compactMap(\.expiry).min() { advance(at: expiry) }
+    }
+
+    // MARK: Waiting
+
+    /// Returns when the condition holds, or after the timeout.
+    func wait(atMost timeout: Duration, until condition: @escaping Condition) async {
+        let (wakes, wake) = AsyncStream<Void>.makeStream()
+        let number: UInt64 = state.withLock { state in
+            state.lastWaiter += 1
+            state.waiters[state.lastWaiter] = (condition, wake)
+            return state.lastWaiter
+        }
+        advance()
+        _ = await wakes.next(within: timeout)
+        state.withLock { $0.waiters[number] = nil }
+    }
+
+    /// Returns when gossip has passed the present states on, or after `ServiceAnnouncer.timeout`.
+    func tellMembers() async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            state.withLock { state in
+                do throws(Problem) {
+                    try announcer.announce(state.announced) { continuation.resume() }
+                } catch {
+                    continuation.resume()
+                }
+            }
+        }
+    }
+
+    /// Takes all instances out before the node leaves, and waits until the members have heard it.
+    package func drainAll() async {
+        let hasServices: Bool = state.withLock { state in
+            state.isLeaving = true
+            return !state.announced.isEmpty
+        }
+        guard hasServices else { return }
+        try? change { _, _ in }
+        await tellMembers()
+    }
+
+    /// Ends the checks; the journal keeps what it has.
+    package func stop() { _ = state.withLock { exchange(&$0, with: State()) } }
+
+    // MARK: Requests
+
+    /// Serves the method `pingd.service` on the node's thread.
+    package func take(_ call: IncomingCall) -> CallListener {
+        let parts: ServiceCall? = ServiceCall(call.body)
+        if let parts, let request = admit(to: parts.service, parts.id) {
+            return relay(call, parts.frames, as: request)
+        }
+        let isDraining: Bool =
+            parts.map { table.instances(of: $0.service) }?.contains { $0.drain != nil } == true
+        let sentence: String =
+            isDraining
+            ? "Its instance of the service is draining; try again."
+            : "It no longer has the service; try again."
+        call.handle.perform(
+            .reply(
+                .ok,
+                body: RelayWriter.refusal(RelayRefusal(.unreachable, sentence)),
+                isStreamed: false
+            )
+        )
+        call.handle.perform(.stop(.cancelled))
+        return { _ in }
+    }
+
+    /// Serves the method `pingd.proxy` on the node's thread.
+    package func takeForUpstream(_ call: IncomingCall) -> CallListener {
+        if let request = admit(to: .upstream, nil) { return relay(call, call.body, as: request) }
+        guard let proxy else { return { _ in } }
+        return proxy.take(call)
+    }
+
+    /// The request is counted under the lock, so that no drain can miss it.
+    private func admit(to service: ServiceName, _ id: InstanceID?) -> Application.OpenRequest? {
+        state.withLock { $0.table.application(for: service, id).map(Application.OpenRequest.init) }
+    }
+
+    private func relay(_ call: IncomingCall, _ frames: [UInt8], as request: Application.OpenRequest)
+        -> CallListener
+    {
+        let egress: ProxyEgress = ProxyEgress(
+            call.handle,
+            of: call.caller,
+            at: request.application.backend,
+            as: request
+        )
+        egress.start(frames, isLast: !call.isStreamed)
+        return { egress.receive($0) }
+    }
+}
+
+/// The body of the method `pingd.service`: a byte of length, `NAME` or `NAME/ID`, and the frames.
+struct ServiceCall {
+    let service: ServiceName
+    let id: InstanceID?
+    let frames: [UInt8]
+
+    init?(_ body: [UInt8]) {
+        guard let end = body.first.map({ 1 + Int($0) }), end <= body.count else { return nil }
+        let slash: Int? = body[1..<end].firstIndex(of: UInt8(ascii: "/"))
+        guard let name = ServiceName(String(decoding: body[1..<(slash ?? end)], as: UTF8.self))
+        else { return nil }
+        id = slash.flatMap { InstanceID(String(decoding: body[$0 + 1..<end], as: UTF8.self)) }
+        (service, frames) = (name, Array(body[end...]))
+    }
+
+    static func body(for service: ServiceName, _ id: InstanceID?, _ frames: [UInt8]) -> [UInt8] {
+        let name: String = id.map { service.text + "/" + $0.text } ?? service.text
+        var body: [UInt8] = []
+        body.reserveCapacity(1 + name.utf8.count + frames.count)
+        body.append(UInt8(name.utf8.count))
+        body += name.utf8
+        body += frames
+        return body
+    }
+}

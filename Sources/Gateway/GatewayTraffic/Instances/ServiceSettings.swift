@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayRequests
+package import HTTPClient
+import MemberAddresses
+import Reactor
+package import ServiceRouting
+package import TLS
+import TextForms
+package import Wire
+
+/// The instances of this node's settings, and the addresses that clients may register.
+package struct ServiceSettings: Sendable {
+    package var definitions: [InstanceDefinition] = []
+    /// The application of `/proxy/NAME`, which is not announced.
+    package var upstream: UpstreamAddress?
+    /// The networks of `--service-register`.
+    package var networks: [NetworkPrefix] = []
+    /// The options that the settings give to all instances, also to registered ones.
+    package var defaults: [InstanceOption: String] = [:]
+    /// The node's own listeners as `host:port`, which no registration may name.
+    package var listeners: [String] = []
+    /// The IP address that the node advertises; `nil` if the system chooses it.
+    package var gossipHost: String?
+    /// The IP address at which the members know the running node.
+    package var memberHost: String?
+    /// The CAs of applications that speak TLS.
+    package var trust: ServerTrust?
+
+    package init() {}
+
+    /// What the node announces before the first check.
+    package var initialOffers: [ServiceOffer] {
+        let now: Int64 = WallClock.microseconds / 1_000_000
+        let groups: [ServiceName: [InstanceDefinition]] = Dictionary(
+            grouping: definitions,
+            by: \.name
+        )
+        return definitions.map {
+            $0.offer(
+                .starting,
+                since: now,
+                isAlone: groups[$0.name]?.count == 1,
+                gossipHost: gossipHost
+            )
+        }
+    }
+
+    /// The value of `ServiceTag` before the first check; its length never changes.
+    package var initialTag: String? { ServiceTag.value(of: initialOffers) }
+
+    /// Where connections to an IP address go: the wildcard stands for the member's own address.
+    ///
+    /// Behind a NAT the machine lacks that address, and loopback takes its place.
+    func destination(of address: UpstreamAddress) -> SocketAddress? {
+        guard let literal = address.literal?.unmapped, address.server != nil else { return nil }
+        guard literal.isWildcard else { return literal }
+        let isOwn: Bool =
+            memberHost.flatMap { SocketAddress(literal: $0, port: 0) }?.isOfThisMachine == true
+        let loopback: String = literal.host.contains(":") ? "::1" : "127.0.0.1"
+        return SocketAddress(literal: isOwn ? memberHost ?? loopback : loopback, port: literal.port)
+    }
+
+    /// Refuses a registration that would let a client reach more than the operator has allowed.
+    func checkRegistration(of definition: InstanceDefinition) throws(Problem) {
+        for address in definition.addresses {
+            // A name could resolve to another address after this check.
+            guard let destination = destination(of: address) else {
+                throw .notRegistrable("\(address) is not an IP address within --service-register")
+            }
+            guard networks.contains(where: { $0.contains(Endpoint(destination).address) }) else {
+                throw .notRegistrable("\(destination.host) is outside --service-register")
+            }
+            guard !listeners.contains(where: { Self.isListening($0, at: destination) }) else {
+                throw .notRegistrable("\(destination) is a listener of this node")
+            }
+        }
+    }
+
+    private static func isListening(_ listener: String, at destination: SocketAddress) -> Bool {
+        guard listener.hasSuffix(":\(destination.port)") else { return false }
+        let host: Substring = HostPort(authority: listener).host.trimmed { $0 == "[" || $0 == "]" }
+        guard let bound = SocketAddress(literal: String(host), port: destination.port) else {
+            return false
+        }
+        guard bound.isWildcard else { return bound.unmapped == destination }
+        return SocketAddress(literal: destination.host, port: 0)?.isOfThisMachine != false
+    }
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+
+/// Names one instance of a service in the cluster.
+package struct InstanceKey: Hashable, Sendable {
+    package let member: String
+    /// `nil` if the member chooses the instance.
+    package let id: InstanceID?
+
+    package init(_ member: String, _ id: InstanceID? = nil) {
+        (self.member, self.id) = (member, id)
+    }
+}
+
+/// The instances of one service that may get requests, prepared for the draws of a `Balancer`.
+package struct Candidates: Sendable {
+    package struct Instance: Equatable, Sendable {
+        package let key: InstanceKey
+        let weight: Int
+        /// When the instance became healthy; another value ends its ejection.
+        let since: Int64
+
+        package init(
+            _ key: InstanceKey,
+            weight: Int = ServiceOffer.standardWeight,
+            since: Int64 = 0
+        ) {
+            (self.key, self.weight, self.since) = (key, max(1, weight), since)
+        }
+    }
+
+    /// The heaviest first.
+    package let all: [Instance]
+    /// The instances whose checks time out.
+    package private(set) var stalled: Set<InstanceKey> = []
+    /// The ranges of `all` with equal weights, each with the sum of all weights up to its end.
+    private var groups: [(range: Range<Int>, total: Int)] = []
+
+    package init(_ instances: [Instance]) {
+        all = instances.sorted { $0.weight > $1.weight }
+        var (start, total): (Int, Int) = (0, 0)
+        for index in all.indices {
+            total += all[index].weight
+            guard index + 1 == all.count || all[index + 1].weight != all[index].weight else {
+                continue
+            }
+            groups.append((start..<index + 1, total))
+            start = index + 1
+        }
+    }
+
+    /// Takes the healthy HTTP instances of living members, or the busy ones if none is healthy.
+    package init(offers: [(member: String, offer: ServiceOffer)]) {
+        func instances(_ state: ServiceState) -> [Instance] {
+            offers.filter { $1.state == state && $1.scheme != .tcp }.map {
+                Instance(InstanceKey($0, $1.id), weight: $1.weight, since: $1.sinceUnixSeconds)
+            }
+        }
+        let (healthy, busy): ([Instance], [Instance]) = (
+            instances(.healthy), instances(.failing(.busy))
+        )
+        self.init(healthy.isEmpty ? busy : healthy)
+        stalled = Set((busy + instances(.failing(.timeout))).map(\.key))
+    }
+
+    package var isEmpty: Bool { all.isEmpty }
+
+    /// Returns the matching instances, or all if none matches.
+    package func preferring(_ matches: (Instance) -> Bool) -> Candidates {
+        let preferred: [Instance] = all.filter(matches)
+        return preferred.isEmpty ? self : Candidates(preferred)
+    }
+
+    package func without(_ tried: [InstanceKey]) -> Candidates {
+        Candidates(all.filter { !tried.contains($0.key) })
+    }
+
+    /// Draws an instance by weight, and a rival of the same weight if there is one.
+    ///
+    /// A rival of another weight would shift the shares: an idle canary wins every comparison.
+    func draw(_ random: inout SplitMix64) -> (first: Instance, rival: Instance?)? {
+        guard let total = groups.last?.total else { return nil }
+        let ticket: Int = random.index(below: total)
+        guard let range = groups.first(where: { ticket < $0.total })?.range else { return nil }
+        let index: Int = random.index(below: range.count)
+        guard range.count > 1 else { return (all[range.lowerBound], nil) }
+        let other: Int = (index + 1 + random.index(below: range.count - 1)) % range.count
+        return (all[range.lowerBound + index], all[range.lowerBound + other])
+    }
+
+    /// Finds the instance of a sticky request by rendezvous hashing, first the member.
+    ///
+    /// So a key stays at its member when a deploy gives the instances there new ids.
+    func owner(by score: (String) -> UInt64) -> Instance? {
+        var weights: [String: Int] = [:]
+        for instance in all { weights[instance.key.member, default: 0] += instance.weight }
+        let member: String? = weights.map { ($0.key, Bid(score: score($0.key), weight: $0.value)) }
+            .max { $0.1 < $1.1 }?.0
+        return all.filter { $0.key.member == member }
+            .map { ($0, Bid(score: score("/" + ($0.key.id?.text ?? "")), weight: $0.weight)) }
+            .max { $0.1 < $1.1 }?.0
+    }
+}
+
+/// A score of rendezvous hashing that wins in proportion to its weight.
+private struct Bid: Comparable {
+    let score: UInt64
+    let weight: Int
+
+    static func < (one: Bid, other: Bid) -> Bool {
+        one.weight == other.weight ? one.score < other.score : one.rank < other.rank
+    }
+
+    /// The logarithm of the score as a fraction, divided by the weight.
+    ///
+    /// The series of 2 artanh gives the same result on every machine, unlike a library's `log`.
+    private var rank: Double {
+        let fraction: Double = (Double(score) + 1) / 0x1p64
+        let mantissa: Double = fraction.significand / 2
+        let base: Double = (mantissa - 1) / (mantissa + 1)
+        var (sum, power): (Double, Double) = (0, base)
+        for divisor in stride(from: 1.0, through: 15, by: 2) {
+            sum += power / divisor
+            power *= base * base
+        }
+        return (2 * sum + Double(fraction.exponent + 1) * 0.693_147_180_559_945) / Double(weight)
+    }
+}
