@@ -61,7 +61,7 @@ package struct ClusterService: Sendable {
         guard response.isResponse else { return [] }
         var members: [Member] = []
         for record in response.records {
-            guard case .service(let port, let host) = record.content, port > 0,
+            guard case .service(let port, let host, _) = record.content, port > 0,
                 record.name.isBelow(name), members.count < Self.memberLimit
             else { continue }
             for other in response.records where other.name == host {

@@ -115,10 +115,10 @@ package struct ClusterZone: Sendable {
         var (answers, additional): ([DNSRecord], [DNSRecord]) = ([], [])
         switch directory[labels] {
         case .missing: response.code = .noSuchName
-        case .addresses where labels.isEmpty && question.type == .zone:
-            answers = [Self.record(domain, .zone)]
+        case .addresses where labels.isEmpty: (answers, additional) = top(question.type, directory)
         case .addresses(let addresses): answers = Self.records(addresses, for: question)
-        case .service(let sorted):
+        case .service(let listing):
+            let sorted: [ZoneDirectory.Instance] = listing.instances
             // Most clients take the first record, and a truncated response has only the first ones.
             let first = Int(chance) % max(1, sorted.count)
             let instances = Array(sorted[first...] + sorted[..<first])
@@ -127,11 +127,25 @@ package struct ClusterZone: Sendable {
             } else {
                 answers = Self.records(instances.compactMap(\.address), for: question)
             }
+            if answers.isEmpty, !listing.isComplete { return response.code = .serverFailure }
         }
         // The start of the zone says for how long the absence may be kept (RFC 2308 §3).
         let authority = answers.isEmpty ? [Self.record(domain, .zone)] : []
         response.records = answers + authority + additional
         (response.answerCount, response.authorityCount) = (answers.count, authority.count)
+    }
+
+    /// The records of the domain itself (RFC 2181 §6.1).
+    private func top(
+        _ type: DNSType,
+        _ directory: ZoneDirectory
+    ) -> (answers: [DNSRecord], additional: [DNSRecord]) {
+        let start: [DNSRecord] = type == .zone || type == .any ? [Self.record(domain, .zone)] : []
+        guard type == .server || type == .any,
+            let host = directory.name(of: directory.server, in: domain)
+        else { return (start, []) }
+        let address: DNSRecord = Self.record(host, .address(directory.server))
+        return (start + [Self.record(domain, .server(host))], [address])
     }
 
     /// The records of the addresses of the type that is asked for, each once.
@@ -151,8 +165,10 @@ package struct ClusterZone: Sendable {
         _ name: DNSName,
         _ directory: ZoneDirectory
     ) -> (answers: [DNSRecord], additional: [DNSRecord]) {
-        var (answers, additional): ([DNSRecord], [DNSRecord]) = ([], [])
-        var ports: [[[UInt8]]: Set<UInt16>] = [:]
+        var additional: [DNSRecord] = []
+        var targets: [(host: DNSName, port: UInt16, weight: Int)] = []
+        // The index in `targets` of each port of each host.
+        var ports: [[[UInt8]]: [UInt16: Int]] = [:]
         for instance in instances {
             let host: DNSName? =
                 switch instance.host {
@@ -164,10 +180,31 @@ package struct ClusterZone: Sendable {
             if ports[host.labels] == nil, let address = instance.address {
                 additional.append(Self.record(host, .address(address)))
             }
-            guard ports[host.labels, default: []].insert(instance.port).inserted else { continue }
-            answers.append(Self.record(name, .service(port: instance.port, host: host)))
+            if let index = ports[host.labels]?[instance.port] {
+                targets[index].weight += instance.weight
+            } else {
+                ports[host.labels, default: [:]][instance.port] = targets.count
+                targets.append((host, instance.port, instance.weight))
+            }
+        }
+        let answers: [DNSRecord] = zip(targets, Self.scaled(targets.map(\.weight))).map {
+            Self.record(name, .service(port: $0.port, host: $0.host, weight: $1))
         }
         return (answers, additional)
+    }
+
+    /// Makes multiples of 256 of the weights where their ratio allows it.
+    ///
+    /// haproxy divides by 256 and rounds up, so it would take 19 and 1 for equal.
+    static func scaled(_ weights: [Int]) -> [UInt16] {
+        func divisor(_ one: Int, _ other: Int) -> Int {
+            other == 0 ? one : divisor(other, one % other)
+        }
+        let largest: Int = weights.max() ?? 1
+        let unit: Int = largest < 256 ? 1 : weights.reduce(0, divisor)
+        return weights.map {
+            UInt16(largest / unit < 256 ? $0 / unit * 256 : max(1, $0 * Int(UInt16.max) / largest))
+        }
     }
 
     private static func record(_ name: DNSName, _ content: DNSRecord.Content) -> DNSRecord {

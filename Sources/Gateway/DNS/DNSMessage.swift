@@ -40,7 +40,9 @@ package struct DNSRecord: Equatable, Sendable {
         /// The name of a service's instance (PTR).
         case pointer(DNSName)
         /// Where an instance runs (SRV).
-        case service(port: UInt16, host: DNSName)
+        case service(port: UInt16, host: DNSName, weight: UInt16 = 0)
+        /// The server of a zone (NS); it is written, and read as `other`.
+        case server(DNSName)
         /// What an instance says of itself (TXT), as it is in the message.
         case text([UInt8])
         /// 4 bytes of IPv4 (A), or 16 bytes of IPv6 (AAAA).
@@ -70,6 +72,7 @@ package struct DNSType: Hashable, Sendable {
     package let rawValue: UInt16
 
     package static let address = DNSType(rawValue: 1)
+    package static let server: DNSType = DNSType(rawValue: 2)
     package static let zone: DNSType = DNSType(rawValue: 6)
     package static let pointer = DNSType(rawValue: 12)
     package static let text = DNSType(rawValue: 16)

@@ -106,9 +106,9 @@ private struct DNSReader {
             guard end - offset == (type == .address ? 4 : 16) else { throw .badRecord }
             return .address(Array(bytes[offset..<end]))
         case .service:
-            // Priority and weight, which mean nothing for a single instance.
-            _ = (try number(), try number())
-            return .service(port: try number(), host: try name())
+            // The priority is skipped.
+            let (_, weight): (UInt16, UInt16) = (try number(), try number())
+            return .service(port: try number(), host: try name(), weight: weight)
         default: return .other(type)
         }
     }

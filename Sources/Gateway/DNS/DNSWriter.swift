@@ -53,8 +53,10 @@ private struct DNSWriter {
     mutating func head(of message: DNSMessage, records: Int) {
         var flags = UInt16(message.operation & 0xF) << 11 | UInt16(message.code.rawValue)
         if message.isResponse { flags |= 0x8000 }
+        // The options have the high bits of the code, as for BADVERS (RFC 8906 §8.2.2).
+        let isExtended: Bool = message.records.contains { $0.isOptions && $0.lifetime >> 24 != 0 }
         // Whatever is said about a name is authoritative (RFC 6762 §18.4).
-        if message.isResponse, message.code == .noError || message.code == .noSuchName {
+        if message.isResponse, !isExtended, message.code == .noError || message.code == .noSuchName {
             flags |= 0x0400
         }
         if message.isTruncated { flags |= 0x0200 }
@@ -112,11 +114,11 @@ private struct DNSWriter {
 
     private mutating func content(of record: DNSRecord) {
         switch record.content {
-        case .pointer(let name): self.name(name)
-        case .service(let port, let host):
-            // Priority and weight: all instances are equal.
+        case .pointer(let name), .server(let name): self.name(name)
+        case .service(let port, let host, let weight):
+            // All instances have the same priority.
             number(0)
-            number(0)
+            number(weight)
             number(port)
             name(host)
         case .text(let text): bytes += text
@@ -137,6 +139,7 @@ extension DNSRecord.Content {
         switch self {
         case .pointer: .pointer
         case .service: .service
+        case .server: .server
         case .text: .text
         case .address(let address): address.count == 4 ? .address : .address6
         case .zone: .zone

@@ -18,18 +18,34 @@ package struct ZoneDirectory: Sendable {
         package let member: String
         package let host: Host
         package let port: UInt16
+        /// At least 1.
+        package let weight: Int
 
-        package init(member: String, host: Host, port: UInt16) {
-            (self.member, self.host, self.port) = (member, host, port)
+        package init(member: String, host: Host, port: UInt16, weight: Int = 100) {
+            (self.member, self.host, self.port, self.weight) = (member, host, port, weight)
         }
     }
+
+    /// What is known of a service.
+    package struct Listing: Sendable {
+        let instances: [Instance]
+        /// False if instances may be missing, so that an empty answer would claim too much.
+        let isComplete: Bool
+
+        package init(_ instances: [Instance], isComplete: Bool = true) {
+            (self.instances, self.isComplete) = (instances, isComplete)
+        }
+    }
+
+    /// Finds a service by a label in lower case; `nil` if no member has it.
+    package typealias Services = @Sendable (_ name: String) -> Listing?
 
     /// What a name stands for.
     enum Entry {
         case missing
         /// A name without addresses, such as `node`, has only other names below it (RFC 8020).
         case addresses([[UInt8]])
-        case service([Instance])
+        case service(Listing)
     }
 
     private typealias Labels = [[UInt8]]
@@ -41,9 +57,12 @@ package struct ZoneDirectory: Sendable {
 
     /// By their names in lower case; members whose names differ only in case share an entry.
     private var members: [Labels: [[UInt8]]] = [:]
-    private var services: [Labels: [Instance]] = [:]
+    private let services: Services
+    /// The address at which this server is asked.
+    let server: [UInt8]
 
-    package init() {
+    package init(server: [UInt8], services: @escaping Services) {
+        (self.server, self.services) = (server, services)
         for label in [Self.node, Self.service, Self.address] { members[[label]] = [] }
         members[[]] = []
         members[[Self.tcp, Self.service]] = []
@@ -60,16 +79,18 @@ package struct ZoneDirectory: Sendable {
         }
     }
 
-    /// Adds `NAME.service` and `_NAME._tcp.service` (RFC 2782); `name` is a label in lower case.
-    package mutating func add(service name: String, _ instances: [Instance]) {
-        services[[Array(name.utf8), Self.service]] = instances
-        services[[Array("_\(name)".utf8), Self.tcp, Self.service]] = instances
+    /// The name in `NAME.service` or `_NAME._tcp.service` (RFC 2782).
+    private static func serviceName(in labels: Labels) -> String? {
+        guard labels.last == service else { return nil }
+        if labels.count == 2 { return String(decoding: labels[0], as: UTF8.self) }
+        guard labels.count == 3, labels[1] == tcp, labels[0].first == tcp.first else { return nil }
+        return String(decoding: labels[0].dropFirst(), as: UTF8.self)
     }
 
     /// Looks up the labels before the domain, in lower case.
     subscript(labels: [[UInt8]]) -> Entry {
-        if let instances = services[labels] { return .service(instances) }
         if let addresses = members[labels] { return .addresses(addresses) }
+        if let listing = Self.serviceName(in: labels).flatMap(services) { return .service(listing) }
         guard labels.count == 2, labels[1] == Self.address,
             let address = Self.address(inDigits: labels[0])
         else { return .missing }
@@ -83,7 +104,11 @@ package struct ZoneDirectory: Sendable {
         {
             return name
         }
-        return DNSName(labels: [Array(address.hexadecimal.utf8), Self.address]).appending(domain)
+        return name(of: address, in: domain)
+    }
+
+    func name(of address: [UInt8], in domain: DNSName) -> DNSName? {
+        DNSName(labels: [Array(address.hexadecimal.utf8), Self.address]).appending(domain)
     }
 
     private static func labels(ofMember name: String) -> Labels? {

@@ -27,6 +27,8 @@ package struct Assessment: Sendable {
         if let services = value(of: facts.services) {
             let starved: [String] = findings.filter(\.disablesChecks).compactMap(\.member)
             findings += ServiceRules(services: services, starved: Set(starved)).findings
+            findings += facts.missingRecords.findings
+            unchecked += facts.missingRecords.unchecked
         }
         if let rings = value(of: facts.rings) {
             let partitions: PartitionRules = PartitionRules(rings)

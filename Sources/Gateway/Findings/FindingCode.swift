@@ -38,6 +38,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
 
     case serviceDown = "service-down"
     case instanceFailing = "instance-failing"
+    case checkRedirected = "check-redirected"
+    case recordRefused = "record-refused"
 
     // MARK: One node
 
@@ -163,6 +165,8 @@ extension FindingCode {
         case .linkBroken: Row(.warning, from: [.outside])
         case .serviceDown: Row(.error)
         case .instanceFailing: Row(.warning)
+        case .checkRedirected: Row(.note)
+        case .recordRefused: Row(.warning)
         case .notJoined: Row(.warning)
         case .selfImpaired: Row(.warning, causes: Self.networkFaults.map(Cause.finding))
         case .addressLost: Row(.error)

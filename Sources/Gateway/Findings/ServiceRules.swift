@@ -23,6 +23,11 @@ package struct ServiceFacts: Sendable {
         let since: Int64
         /// The member and the reason of its health, as a sentence.
         let evidence: String
+        package var id: String?
+        /// Whether the check passes only by a redirect.
+        package var isRedirected: Bool = false
+
+        var label: String { id.map { "\(member)/\($0)" } ?? member }
 
         package init(at member: String, _ health: Health, since: Int64, evidence: String) {
             (self.member, self.health) = (member, health)
@@ -32,6 +37,8 @@ package struct ServiceFacts: Sendable {
 
     let name: String
     package let instances: [Instance]
+    /// Whether a record that has not arrived may have a healthy instance.
+    package var mayHaveMore: Bool = false
 
     package init(_ name: String, _ instances: [Instance]) {
         (self.name, self.instances) = (name, instances)
@@ -56,7 +63,7 @@ struct ServiceRules: Sendable {
             service.instances.contains { $0.health == .healthy }
                 ? failures(service) : outage(service)
         }
-        return Array(all.bySeverity.prefix(Self.findingLimit))
+        return Array((all + services.compactMap(redirects)).bySeverity.prefix(Self.findingLimit))
     }
 
     private func failures(_ service: ServiceFacts) -> FindingBody? {
@@ -67,9 +74,25 @@ struct ServiceRules: Sendable {
         return FindingBody(
             .instanceFailing,
             since: failing.map(\.since).min(),
-            "The service \(service.name) fails its check at \(failing.map(\.member).inWords).",
+            "The service \(service.name) fails its check at \(failing.map(\.label).inWords).",
             advice: "Start or repair the application there; other instances get its requests.",
             evidence: failing.prefix(Self.namedInstances).map(\.evidence)
+        )
+    }
+
+    private func redirects(_ service: ServiceFacts) -> FindingBody? {
+        let redirected: [ServiceFacts.Instance] = service.instances.filter {
+            $0.health == .healthy && $0.isRedirected
+        }
+        guard !redirected.isEmpty else { return nil }
+        return FindingBody(
+            .checkRedirected,
+            since: redirected.map(\.since).min(),
+            "The check of the service \(service.name) passes only by a redirect at "
+                + "\(redirected.map(\.label).inWords).",
+            advice: "Check the path or host that the redirect names; a broken application "
+                + "may redirect too.",
+            evidence: []
         )
     }
 
@@ -78,7 +101,7 @@ struct ServiceRules: Sendable {
         guard !healths.isEmpty else { return nil }
         let name: String = service.name
         let isIntended: Bool = healths.isSubset(of: [.left, .paused])
-        let isKnown: Bool = !healths.contains(.unknown)
+        let isKnown: Bool = !healths.contains(.unknown) && !service.mayHaveMore
         let unchecked: [String] = service.instances
             .filter { $0.health == .failing && starved.contains($0.member) }.map(\.member)
         return FindingBody(
@@ -90,9 +113,46 @@ struct ServiceRules: Sendable {
                 : "No instance of the service \(name) is known to be healthy.",
             advice: unchecked.isEmpty
                 ? "Start, repair or resume an instance; pingctl services \(name) lists them."
-                : "Free file descriptors at \(unchecked.inWords); a check needs one.",
+                : "Free file descriptors at \(Set(unchecked).sorted().inWords); a check needs one.",
             evidence: service.instances.prefix(Self.namedInstances).map(\.evidence)
         )
+    }
+}
+
+/// The members whose latest record of instances is missing, by the reason.
+package struct MissingRecords: Sendable {
+    package var awaited: [String] = []
+    /// Asked of an observer or a node without lanes.
+    package var notFetched: [String] = []
+    package var malformed: [String] = []
+    package var withoutRoom: [String] = []
+
+    package init() {}
+
+    var unchecked: [String] {
+        [
+            (awaited, "their latest record has not arrived"),
+            (notFetched, "only a member with lanes gets their record"),
+        ]
+        .filter { !$0.0.isEmpty }.map { "The instances of \($0.inWords) are not known: \($1)." }
+    }
+
+    /// One for each reason, however many members have it.
+    var findings: [FindingBody] {
+        [
+            (malformed, "is malformed or too large", "Restart pingd there, and report the fault."),
+            (withoutRoom, "exceeds the memory for all records", "Announce fewer instances."),
+        ]
+        .filter { !$0.0.isEmpty }
+        .map { members, reason, advice in
+            FindingBody(
+                .recordRefused,
+                since: nil,
+                "The instances of \(members.inWords) are not known: their record \(reason).",
+                advice: advice,
+                evidence: []
+            )
+        }
     }
 }
 

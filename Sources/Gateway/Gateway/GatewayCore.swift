@@ -33,7 +33,6 @@ package final class GatewayCore: ObserverDelegate {
     private let observing: ObserverRoutes?
     private let server = ServerReference()
     private let memory: MemberMemory?
-    private let serviceEvents: ServiceEvents
     private let methods: [String: CallMethod]
 
     /// Makes the routes; call this before `source` has any event.
@@ -51,7 +50,6 @@ package final class GatewayCore: ObserverDelegate {
             prompt: DashboardPage.tokenPrompt
         )
         memory = parts.hooks.journal.map { MemberMemory($0) }
-        serviceEvents = ServiceEvents(feed: feed)
         let access = (source as? any ClusterNode).map { [roster] in NodeAccess($0, roster: roster) }
         node = access.map { [admission, server] in
             NodeFeatures(settings, $0, parts, admission, server, logger: logger)
@@ -59,7 +57,10 @@ package final class GatewayCore: ObserverDelegate {
         observing = (source as? ClusterObserver).map { [roster, admission, server] in
             ObserverRoutes($0, roster, history, feed, admission, server, version: settings.version)
         }
-        history.connect(to: access?.node) { [topic = roster.topic] in topic.wake() }
+        history.connect(to: access?.node) { [topic = roster.topic, records = roster.records] in
+            topic.wake()
+            records.wake()
+        }
 
         var routes = Router()
         routes.admission = admission.judge
@@ -104,12 +105,19 @@ package final class GatewayCore: ObserverDelegate {
             },
             whenComplete: { [weak self] in self?.membersChanged() }
         )
+        CatalogFollower(
+            roster,
+            node?.records,
+            whenChanged: ServiceEvents(feed: parts.feed).hear,
+            whenStored: { [weak self] in self?.membersChanged() }
+        ).start()
         membersChanged()
         node?.start(on: server, logger)
     }
 
     private func membersChanged() {
         roster.topic.wake()
+        roster.records.wake()
         node?.membersChanged()
     }
 
@@ -133,7 +141,7 @@ package final class GatewayCore: ObserverDelegate {
         history.hear(event)
         if case .serf(let output) = event { node?.answer(output) }
         parts.feed.hear(event)
-        if case .changed(let change, _) = event { serviceEvents.hear(change) }
+        if case .changed(let change, _) = event { roster.records.hear(change) }
     }
 
     package func receive(together arrivals: LaneArrivals) { parts.feed.take(arrivals) }

@@ -56,7 +56,7 @@ package struct MemberBody: Decodable, Equatable, Sendable {
         case incarnation, meta, metaBase64, http, tls
         case protocolVersions = "protocol"
         case delegateVersions = "delegate"
-        case since, cause, history
+        case since, cause, history, instances
     }
 
     package var name: String
@@ -85,6 +85,8 @@ package struct MemberBody: Decodable, Equatable, Sendable {
     package var cause: String?
     /// The newest entries of the history about the member, the newest first; `nil` in lists.
     package var history: [HistoryEntryBody]?
+    /// The healthy instances of the service that the list was asked for; `nil` up to 0.3.0.
+    package var instances: [InstanceBody]?
 }
 
 /// The data of an event about a member.

@@ -4,6 +4,8 @@
 package struct ServicesBody: APIBody {
     /// Sorted by name.
     package var services: [ServiceBody]
+    /// The members whose latest instances are not known; `nil` if there is no such member.
+    package var notKnown: [String]?
 
     package init(services: [ServiceBody]) { self.services = services }
 }
@@ -13,8 +15,10 @@ package struct ServiceBody: APIBody {
     package var name: String
     /// The number of healthy instances.
     package var healthy: Int
-    /// Sorted by the names of their members.
+    /// Sorted by the names of their members, and then by id.
     package var instances: [InstanceBody]
+    /// Up to 20 members that may have other instances than these.
+    package var notKnown: [String]?
 
     package init(name: String, healthy: Int, instances: [InstanceBody]) {
         self.name = name

@@ -2,13 +2,13 @@
 
 import TextForms
 
-/// The tag in which a member announces its services (docs/api/services.md#the-tag).
+/// The tag in which a member announces its services (docs/internals/service-catalogue.md#the-tag).
 ///
 ///     pingd.svc=api:hfit3n1x0a;db:tref3n1x4k:5432
 ///
 /// An entry is `NAME:FACTS[:PORT[:HOST]]`. The facts are one letter for the scheme, three for the
-/// state, and six for its time. They have a fixed width, so a change of health always fits into the
-/// metadata. The value has no comma, space or equals sign, with which Serf's tools separate tags.
+/// state, six for its time, and perhaps one for a detail of the state. The value has no comma,
+/// space or equals sign, with which Serf's tools separate tags.
 package enum ServiceTag {
     package static let name: String = "pingd.svc"
     /// Entries that are read of one member; 512 bytes hold no more.
@@ -30,7 +30,7 @@ package enum ServiceTag {
 
     /// The value of the tag; `nil` without services.
     package static func value(of offers: [ServiceOffer]) -> String? {
-        offers.isEmpty ? nil : offers.map(entry).joined(separator: ";")
+        offers.isEmpty ? nil : offers.map { entry($0) }.joined(separator: ";")
     }
 
     /// Reads the value of any member's tag.
@@ -48,29 +48,43 @@ package enum ServiceTag {
         return offers
     }
 
-    private static func entry(_ offer: ServiceOffer) -> String {
+    /// Without details, the length does not depend on health.
+    static func entry(_ offer: ServiceOffer, withDetails: Bool = true) -> String {
         let scheme = schemes.first { $0.scheme == offer.scheme }?.letter ?? "t"
         let seconds = min(max(offer.sinceUnixSeconds, epoch) - epoch, latestTime)
         let digits = String(seconds, radix: 36)
         let time = String(repeating: "0", count: timeDigits - digits.count) + digits
         var entry = "\(offer.name):\(scheme)\(word(for: offer.state))\(time)"
-        if let endpoint = offer.endpoint { entry += ":\(endpoint.port)" }
-        if let host = offer.endpoint?.host { entry += ":\(host)" }
+        if withDetails { entry += detail(of: offer) }
+        // An address that readers refuse would make the whole record malformed.
+        guard let endpoint = offer.endpoint, endpoint.port > 0, endpoint.host.map(isHost) ?? true
+        else { return entry }
+        entry += ":\(endpoint.port)"
+        if let host = endpoint.host { entry += ":\(host)" }
         return entry
     }
+
+    private static func detail(of offer: ServiceOffer) -> String {
+        switch offer.state {
+        case .failing(.busy): "b"
+        case .failing(.command): "c"
+        default: offer.isRedirected ? "r" : ""
+        }
+    }
+
+    /// Whether the byte is a digit in base 36.
+    static func isDigit(_ byte: UInt8) -> Bool { 0x30...0x39 ~= byte || 0x61...0x7A ~= byte }
 
     private static func word(for state: ServiceState) -> String {
         if case .failing(.status(let code)) = state { return "\(min(max(code, 100), 999))" }
         return states.first { $0.state == state }?.word ?? "unk"
     }
 
-    private static func offer(in entry: String) -> ServiceOffer? {
+    static func offer(in entry: String) -> ServiceOffer? {
         let parts = entry.parts(separatedBy: ":", atMost: 4)
         guard parts.count >= 2, let name = ServiceName(parts[0]) else { return nil }
         let facts = Array(parts[1].utf8)
-        guard facts.count >= 4 + timeDigits,
-            facts.allSatisfy({ 0x30...0x39 ~= $0 || 0x61...0x7A ~= $0 })
-        else { return nil }
+        guard facts.count >= 4 + timeDigits, facts.allSatisfy(isDigit) else { return nil }
         let text = { (range: Range<Int>) in String(decoding: facts[range], as: UTF8.self) }
         guard let seconds = Int64(text(4..<4 + timeDigits), radix: 36) else { return nil }
         var endpoint: ServiceOffer.Endpoint?
@@ -80,13 +94,22 @@ package enum ServiceTag {
             else { return nil }
             endpoint = ServiceOffer.Endpoint(host: host, port: port)
         }
-        return ServiceOffer(
+        var offer: ServiceOffer = ServiceOffer(
             name,
             scheme: schemes.first { $0.letter == text(0..<1) }?.scheme ?? .tcp,
             endpoint: endpoint,
             state: state(for: text(1..<4)),
             sinceUnixSeconds: epoch + seconds
         )
+        switch facts.dropFirst(4 + timeDigits).first {
+        case UInt8(ascii: "b") where offer.state == .failing(.timeout):
+            offer.state = .failing(.busy)
+        case UInt8(ascii: "c") where offer.state == .failing(.broken):
+            offer.state = .failing(.command)
+        case UInt8(ascii: "r"): offer.isRedirected = true
+        default: break
+        }
+        return offer
     }
 
     private static func state(for word: String) -> ServiceState {

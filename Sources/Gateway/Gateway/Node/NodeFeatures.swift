@@ -21,6 +21,7 @@ final class NodeFeatures: Sendable {
     let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
+    let records: RecordDriver
     let metadata: MetadataEditor
     let localServices: LocalServices
     let traffic: ServiceTraffic
@@ -55,7 +56,8 @@ final class NodeFeatures: Sendable {
         proxy = parts.proxy
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
-        let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata)
+        records = RecordDriver(access: access)
+        let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata, records: records)
         localServices = LocalServices(announcer: announcer, proxy: proxy, logger: logger)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
@@ -151,6 +153,7 @@ final class NodeFeatures: Sendable {
                 case .proxy: proxy.map { proxy in { @Sendable in proxy.take($0) } }
                 case .service: { @Sendable [localServices] in localServices.take($0) }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
+                case .record: method.answered(by: records.answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)

@@ -30,18 +30,20 @@ package struct DiscoveryRoute: Sendable {
     private func targets(_ request: Request) throws(Problem) -> Response {
         let query = try DiscoveryQuery(request.query)
         let snapshot = try roster.complete()
-        var service: ServiceName?
-        if let name = query.service { service = try roster.services().service(named: name).name }
+        let service: [String: [ServiceInstance]]? = try instances(query)?.byMember
         let writer = MemberWriter(server)
         let displaced = Self.displacedMembers(of: snapshot, query, writer)
         var json = JSONWriter(capacity: 64 + 256 * snapshot.members.count)
         json.openArray()
         for member in snapshot.members where query.includes(member) {
             guard !displaced.contains(member.name) else { continue }
-            let instance = service.flatMap(member.instance)
-            guard service == nil || instance != nil else { continue }
+            let instances: [ServiceInstance?] = service.map { $0[member.name] ?? [] } ?? [nil]
+            guard !instances.isEmpty else { continue }
             let metadata = MemberMetadata(member.metadata)
             let isSelf = snapshot.isLocal(member)
+            // With a port, all instances of a member would be the same target.
+            let best: ServiceInstance? = instances.first { $0?.health == .healthy } ?? instances[0]
+            for instance in query.port == nil ? instances : [best] {
             let target =
                 query.port.map { "\(HostPort(authority: member.address).host):\($0)" }
                 ?? (service == nil
@@ -59,9 +61,21 @@ package struct DiscoveryRoute: Sendable {
             let scheme = query.port == nil && speaksTLS ? [("__scheme__", "https")] : []
             write(labels(of: member, metadata, instance) + scheme, to: &json)
             json.closeObject()
+            }
         }
         json.closeArray()
         return Response(json: json)
+    }
+
+    /// Refuses while targets would be missing; `nil` for a query without a service.
+    private func instances(_ query: DiscoveryQuery) throws(Problem) -> [ServiceInstance]? {
+        guard let name = query.service else { return nil }
+        let catalog: ServiceCatalog = try roster.services()
+        let service: Service = try catalog.listed(name)
+        guard catalog.knowsMembers(of: service.name),
+            query.port != nil || !service.instances.contains(where: { $0.isSummary && $0.member.isPresent })
+        else { throw catalog.notKnown(service.name) }
+        return service.instances
     }
 
     private static func displacedMembers(
@@ -90,6 +104,10 @@ package struct DiscoveryRoute: Sendable {
         ]
         if let instance {
             labels += [("service", instance.offer.name.text), ("health", instance.health.rawValue)]
+            if let id = instance.offer.id { labels.append(("instance", id.text)) }
+            // The outer commas let a rule match `.*,v2,.*`, wherever the tag stands.
+            let tags: String = instance.offer.tags.joined(separator: ",")
+            if !tags.isEmpty { labels.append(("instance_tags", ",\(tags),")) }
         }
         for tag in metadata?.tags ?? [] where !NodeAdvertisement.reservedKeys.contains(tag.key) {
             labels.append(("tag_" + Self.labelName(tag.key), tag.text))

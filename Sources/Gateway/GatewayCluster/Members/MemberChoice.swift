@@ -114,9 +114,11 @@ package struct MemberChoice: Equatable, Sendable {
             if tags.isEmpty, snapshot.members.allSatisfy(\.isPresent) { return snapshot.members }
             return snapshot.members.filter { $0.isPresent && filter.includes($0) }
         }
-        let found = try roster.services().service(named: service)
+        let catalog: ServiceCatalog = try roster.services()
+        let found = try catalog.service(named: service)
+        guard catalog.knowsMembers(of: found.name) else { throw catalog.notKnown(found.name) }
         guard !found.healthy.isEmpty else { throw .noHealthyInstance(found) }
-        return found.healthy.map(\.member).filter(filter.includes)
+        return found.healthy.memberNames.compactMap(snapshot.member).filter(filter.includes)
     }
 
     /// Why no member is chosen, although the service has a healthy instance.

@@ -14,7 +14,7 @@ package struct MemberFilter: Equatable, Sendable {
     private var names = Glob()
     /// The values that each tag must have, by the bytes of its name.
     private var tags: [[UInt8]: Set<String>] = [:]
-    /// A member must have a healthy instance of this service.
+    /// A member must have a healthy instance of this service; `includes` does not check that.
     var service: ServiceName?
 
     static let all = MemberFilter()
@@ -87,7 +87,6 @@ package struct MemberFilter: Equatable, Sendable {
     func includes(_ member: Member) -> Bool {
         guard states.isEmpty || states.contains(member.state) else { return false }
         guard names.isEmpty || names.matches(member.name) else { return false }
-        if let service, member.instance(of: service)?.health != .healthy { return false }
         guard !tags.isEmpty else { return true }
         return MemberMetadata(member.metadata)?.hasTags(tags) == true
     }

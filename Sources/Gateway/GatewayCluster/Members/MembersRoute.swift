@@ -65,7 +65,8 @@ package final class MembersRoute: Sendable {
         let snapshot = roster.snapshot
         if let response = Self.notModified(request, snapshot) { return response }
         guard filter == .all else {
-            let list = MemberWriter(server).list(roster, including: filter)
+            let service = filter.service.map { ServiceMembers($0, in: self.roster.servicesSoFar) }
+            let list = MemberWriter(server).list(roster, including: filter, of: service)
             return Self.response(list, snapshot)
         }
         // Other threads wait here: rendering the same list beside this one would take as long.
@@ -107,6 +108,19 @@ package final class MembersRoute: Sendable {
     private static func validators(of snapshot: MemberSnapshot) -> HeaderFields {
         // The tag is for clients that keep the list themselves.
         ["ETag": "\"\(snapshot.version)\"", "Cache-Control": "no-store"]
+    }
+}
+
+/// The members that `GET /members?service=` lists.
+struct ServiceMembers {
+    let healthy: [String: [ServiceInstance]]
+    /// False if members may be missing because their records are.
+    let isComplete: Bool
+
+    init(_ name: ServiceName, in catalog: ServiceCatalog) {
+        let instances: [ServiceInstance] = catalog[name]?.healthy ?? []
+        healthy = instances.byMember
+        isComplete = catalog.knowsMembers(of: name) && !(instances.isEmpty && catalog.mayHide(name))
     }
 }
 
@@ -195,20 +209,23 @@ package struct MemberWriter {
         speaksTLS = server.speaksTLS
     }
 
-    func list(_ roster: RosterSnapshot, including filter: MemberFilter = .all) -> [UInt8] {
+    func list(_ roster: RosterSnapshot, including filter: MemberFilter = .all, of service: ServiceMembers? = nil) -> [UInt8] {
         let (snapshot, causes) = (roster.snapshot, roster.causes)
         var json = JSONWriter(capacity: 256 + 384 * snapshot.members.count)
         json.openObject()
         json.member("self", snapshot.localName)
         json.member("version", snapshot.version)
-        json.member("complete", roster.isComplete)
+        json.member("complete", roster.isComplete && service?.isComplete != false)
         json.key("counts")
         MembersBody.Counts(snapshot).write(to: &json)
         json.key("members")
         json.openArray()
         for member in snapshot.members where filter.includes(member) {
             let cause = causes.isEmpty ? nil : causes[member.name]
-            write(member, isSelf: snapshot.isLocal(member), cause: cause, to: &json)
+            let instances = service?.healthy[member.name]?.map { InstanceBody($0) }
+            guard service == nil || instances != nil else { continue }
+            let isSelf: Bool = snapshot.isLocal(member)
+            write(member, isSelf: isSelf, cause: cause, instances: instances, to: &json)
         }
         json.closeArray()
         json.closeObject()
@@ -235,6 +252,7 @@ package struct MemberWriter {
         isSelf: Bool,
         cause: String? = nil,
         history: [HistoryEntry]? = nil,
+        instances: [InstanceBody]? = nil,
         to json: inout JSONWriter
     ) {
         let metadata = MemberMetadata(member.metadata)
@@ -260,6 +278,10 @@ package struct MemberWriter {
         if let history {
             json.key("history")
             json.write(history)
+        }
+        if let instances {
+            json.key("instances")
+            json.write(instances)
         }
         json.closeObject()
     }

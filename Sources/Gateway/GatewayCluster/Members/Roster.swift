@@ -33,6 +33,7 @@ package final class Roster: Sendable {
 
     /// Woken for each new version.
     package let topic = Topic()
+    package let records: RecordStore = RecordStore()
     private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch
@@ -80,7 +81,7 @@ package final class Roster: Sendable {
 
     private func merge(unlessChangedSince changes: UInt64, _ isComplete: Bool) -> RosterSnapshot? {
         let snapshot = source.snapshot
-        let version = Self.version(snapshot.version, changes, isComplete)
+        let version = self.version(snapshot.version, changes, isComplete)
         guard history.hasFormerMembers else {
             guard history.changeCount == changes else { return nil }
             return RosterSnapshot(snapshot, version: version, isComplete: isComplete)
@@ -102,22 +103,25 @@ package final class Roster: Sendable {
 
     /// The services of the members that are known by now, computed once for each version.
     package var servicesSoFar: ServiceCatalog {
-        let known = catalog.withLock { $0 }
-        if let known, known.version == version { return known }
-        let next = ServiceCatalog(soFar, after: known)
-        catalog.withLock { $0 = next }
-        return next
+        // Other threads wait here: making the same catalogue beside this one would take as long.
+        catalog.withLock { known in
+            if let known, known.version == version { return known }
+            // The records are read last, so they are at least as new as the version.
+            let next = ServiceCatalog(soFar, records.contents, after: known)
+            known = next
+            return next
+        }
     }
 
     /// The version of `soFar`, which costs less.
     package var version: UInt64 {
         let isComplete = isComplete
-        return Self.version(source.snapshotVersion, history.changeCount, isComplete)
+        return version(source.snapshotVersion, history.changeCount, isComplete)
     }
 
     /// Grows with each of its parts.
-    private static func version(_ table: UInt64, _ changes: UInt64, _ isComplete: Bool) -> UInt64 {
-        table &+ changes &- (isComplete ? 0 : 1)
+    private func version(_ table: UInt64, _ changes: UInt64, _ isComplete: Bool) -> UInt64 {
+        table &+ changes &+ records.changeCount &- (isComplete ? 0 : 1)
     }
 
     /// Finds a member in any state; throws for an unknown name, with 503 before the join.

@@ -95,7 +95,7 @@ package struct MetaRoute: Sendable {
         JSONTree.object(metadata.tags).write(to: &json)
         json.member("bytes", bytes)
         json.member("reserved", metadata.reservedBytes)
-        json.member("left", max(0, OwnMetadata.limitBytes - bytes))
+        json.member("left", metadata.leftBytes)
         json.member("limit", OwnMetadata.limitBytes)
         json.member("told", told)
         json.closeObject()
@@ -131,14 +131,32 @@ package final class MetadataEditor: Sendable {
             present = next
             // The lock is still held, so that the node gets the changes in their order.
             access.node.updateMetadata(next.bytes, timeout: timeout) { [self] result in
-                if case .failure(let error) = result {
-                    if case .metadataTooLarge = error { withdraw(next, for: previous) }
-                    completion(next, error)
-                } else {
-                    completion(next, nil)
+                guard case .failure(let error) = result else { return completion(next, nil) }
+                if case .metadataTooLarge(_, let limit) = error {
+                    if shorten(next, to: limit, timeout: timeout, completion) { return }
+                    withdraw(next, for: previous)
                 }
+                completion(next, error)
             }
         }
+    }
+
+    /// Repeats a refused change with a shorter tag of services; false if that would not help.
+    private func shorten(
+        _ refused: OwnMetadata,
+        to limit: Int,
+        timeout: Duration,
+        _ completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void
+    ) -> Bool {
+        func shortened(_ metadata: OwnMetadata) -> OwnMetadata {
+            var next: OwnMetadata = metadata
+            next.roomBytes = min(limit, next.roomBytes)
+            return next
+        }
+        guard refused.bytes.count > limit, shortened(refused).bytes.count <= limit else {
+            return false
+        }
+        return (try? change(timeout: timeout, shortened, completion: completion)) != nil
     }
 
     /// Undoes a change that the node has refused, unless another one came after it.

@@ -5,7 +5,7 @@ import JSONText
 import Messaging
 import Reactor
 import Serf
-import ServiceRouting
+package import ServiceRouting
 import TextForms
 
 /// A member's metadata, when it is a JSON object, or the tags of a member of a Serf cluster.
@@ -100,8 +100,10 @@ package struct OwnMetadata: Equatable, Sendable {
     package private(set) var tags: [JSONTree.Member] = []
     /// The value of the reserved tag.
     private(set) var announced: JSONTree?
-    /// The value of `ServiceTag`; `nil` without services.
-    package var services: String?
+    /// Fills the room that the other tags leave; `nil` without services.
+    package var services: ServiceSummary?
+    /// Less than `limitBytes` once the node has said that its packets are too small for that.
+    var roomBytes: Int = Self.limitBytes
 
     /// Separates the reserved tags from the others; metadata of another form has no tags.
     package init(_ bytes: [UInt8]) {
@@ -109,7 +111,7 @@ package struct OwnMetadata: Equatable, Sendable {
         let metadata = MemberMetadata(bytes)
         let members = metadata?.members ?? []
         tags = members.filter { !NodeAdvertisement.reservedKeys.contains($0.key) }
-        services = metadata?.services
+        services = metadata?.services.map { ServiceSummary(initial: $0) }
         announced = members.first { $0.isCalled(NodeAdvertisement.key) }?.value
     }
 
@@ -123,8 +125,29 @@ package struct OwnMetadata: Equatable, Sendable {
         announced = isForSerf ? announcement?.textValue : announcement?.value
     }
 
+    /// Whether other members can fetch a record from this node.
+    var hasLanes: Bool {
+        announced?["v"] != nil || announced?.string.flatMap { PingdTag($0) }?.lanes ?? 0 > 0
+    }
+
     /// The bytes to gossip; none without tags, except in a Serf cluster.
     var bytes: [UInt8] {
+        guard let services else { return bytes(services: nil) }
+        let room: Int = roomBytes - bytes(services: "").count
+        let value: String = services.value(within: room, hasLanes: hasLanes)
+        let whole: [UInt8] = bytes(services: value)
+        // In Serf's tags, a longer text has a longer header too.
+        guard case let excess = whole.count - roomBytes, excess > 0 else { return whole }
+        return bytes(services: services.value(within: value.count - excess, hasLanes: hasLanes))
+    }
+
+    /// The bytes by which the operator's tags can grow; the services give way to them.
+    var leftBytes: Int {
+        let shortest: String? = services?.value(within: 0, hasLanes: hasLanes)
+        return max(0, Self.limitBytes - bytes(services: shortest).count)
+    }
+
+    private func bytes(services: String?) -> [UInt8] {
         var members = tags
         if let announced {
             members.append(JSONTree.Member(key: NodeAdvertisement.key, value: announced))
@@ -157,7 +180,7 @@ package struct OwnMetadata: Equatable, Sendable {
     }
 
     /// The same metadata with another value of `ServiceTag`.
-    package func replacingServices(with services: String?) throws(Problem) -> OwnMetadata {
+    package func replacingServices(with services: ServiceSummary?) throws(Problem) -> OwnMetadata {
         var changed = self
         changed.services = services
         return try fitting(changed)
@@ -169,7 +192,7 @@ package struct OwnMetadata: Equatable, Sendable {
             throw .metadataTooLarge(
                 bytes: count,
                 reserved: count - changed.bytesOfTagsAlone,
-                left: Self.limitBytes - bytes.count
+                left: leftBytes
             )
         }
         return changed
@@ -275,7 +298,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static func metadata(
         tags: [UInt8],
         _ announcement: NodeAdvertisement?,
-        services: String? = nil,
+        services: ServiceSummary? = nil,
         forSerf: Bool = false
     ) -> [UInt8] {
         var metadata = OwnMetadata(startingWith: tags, forSerf: forSerf)

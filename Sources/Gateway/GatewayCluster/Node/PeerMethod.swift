@@ -3,6 +3,7 @@
 package import GatewayRequests
 import LinkDiagnosis
 package import Memberlist
+import ServiceRouting
 
 /// The methods that pingd nodes call on each other (docs/internals/lane-protocol.md §8).
 ///
@@ -16,6 +17,7 @@ package enum PeerMethod: String, CaseIterable {
     case proxy = "pingd.proxy"
     case service = "pingd.service"
     case read = "pingd.read"
+    case record = "pingd.record"
     case view = "pingd.view"
     case test = "pingd.test"
     case forget = "pingd.forget"
@@ -45,6 +47,8 @@ package enum PeerMethod: String, CaseIterable {
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         // The view of a healthy cluster has some hundred bytes.
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
+        case .record:
+            Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)
         case .test:
             Rules(
                 bodyLimit: 3 + DoctorRun.targetLimit * (1 + Int(UInt8.max)),

@@ -21,6 +21,22 @@ extension Problem {
         )
     }
 
+    /// The records of these members have not arrived.
+    static func instancesNotKnown(_ service: ServiceName, at members: [String]) -> Problem {
+        let named: [String] = Array(members.prefix(Service.namedInstances))
+        let detail: String =
+            "It is not known which instances the service \"\(service)\" has at "
+            + "\(members.inWords); nothing was done."
+        return Problem(.serviceUnavailable, "instances-not-known", detail, retry: .afterOneSecond)
+            .with(\.members, named)
+    }
+
+    /// This node's instances exceed a limit, which `reason` names.
+    static func notAnnounced(_ reason: String, limit: Int) -> Problem {
+        Problem(.conflict, "too-many-instances", "The node cannot announce that: \(reason).")
+            .with(\.limit, limit)
+    }
+
     /// The sentence has the reason of each instance.
     package static func noHealthyInstance(_ service: Service) -> Problem {
         let named = service.instances.prefix(Service.namedInstances)
@@ -30,7 +46,7 @@ extension Problem {
         let summary = "The service \"\(service.name)\" has no healthy instance; nothing was done."
         let detail = ([summary] + reasons).joined(separator: " ")
         return Problem(.serviceUnavailable, "no-healthy-instance", detail, retry: .afterOneSecond)
-            .with(\.members, named.map(\.member.name))
+            .with(\.members, Array(named).memberNames)
     }
 
     package static func notProxied(_ service: ServiceName) -> Problem {
@@ -42,7 +58,7 @@ extension Problem {
 
     /// Only other members have the service.
     package static func notOwnService(_ service: Service) -> Problem {
-        let members = service.instances.prefix(Service.namedInstances).map(\.member.name)
+        let members = Array(service.instances.memberNames.prefix(Service.namedInstances))
         let detail =
             "This node has no instance of \"\(service.name)\"; ask the node of the instance: "
             + "\(members.inWords)."

@@ -44,10 +44,15 @@ extension InstanceBody {
         (id, weight) = (instance.offer.id?.text, instance.offer.weight)
         tags = instance.offer.tags.isEmpty ? nil : instance.offer.tags
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
+        guard instance.isSummary else { return }
+        (weight, note) = (nil, "This entry stands for the member's instances, which are not known.")
     }
 
-    /// The member and the reason, as one sentence of a list.
-    package var sentence: String { "\(member): \(reason ?? "The instance is healthy.")" }
+    /// The member, and the id if there is one: `web1/blue`.
+    package var label: String { id.map { "\(member)/\($0)" } ?? member }
+
+    /// The instance and the reason, as one sentence of a list.
+    package var sentence: String { "\(label): \(reason ?? "The instance is healthy.")" }
 }
 
 extension ServiceInstance {
@@ -61,12 +66,14 @@ extension ServiceInstance {
 }
 
 extension ServiceBody {
-    package init(_ service: Service) {
+    package init(_ service: Service, in catalog: ServiceCatalog) {
         self.init(
             name: service.name.text,
             healthy: service.healthy.count,
             instances: service.instances.map { InstanceBody($0) }
         )
+        let unknown: [String] = catalog.unknownMembers(of: service.name)
+        notKnown = unknown.isEmpty ? nil : Array(unknown.prefix(Service.namedInstances))
     }
 }
 

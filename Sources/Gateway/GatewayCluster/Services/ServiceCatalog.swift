@@ -5,7 +5,7 @@ package import Memberlist
 package import ServiceRouting
 import TextForms
 
-/// One service at one member.
+/// One instance at one member.
 package struct ServiceInstance: Equatable, Sendable {
     /// The state of the member if it is not alive, and otherwise that of its application.
     package enum Health: String, CaseIterable, Sendable {
@@ -23,12 +23,14 @@ package struct ServiceInstance: Equatable, Sendable {
         }
     }
 
+    /// In a `Service`, the metadata and the incarnation may be older than those in the roster.
     package let member: Member
     package let offer: ServiceOffer
+    /// Whether this entry of a tag stands for instances whose record has not arrived.
+    package let isSummary: Bool
 
-    package init(member: Member, offer: ServiceOffer) {
-        self.member = member
-        self.offer = offer
+    package init(member: Member, offer: ServiceOffer, isSummary: Bool = false) {
+        (self.member, self.offer, self.isSummary) = (member, offer, isSummary)
     }
 
     package var health: Health {
@@ -50,7 +52,7 @@ package struct ServiceInstance: Equatable, Sendable {
     }
 }
 
-/// The instances of one service, by the bytes of their members' names.
+/// The instances of one service, by the bytes of their members' names, and then by their ids.
 package struct Service: Sendable {
     package let name: ServiceName
     package let instances: [ServiceInstance]
@@ -69,68 +71,107 @@ package struct Service: Sendable {
 
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.
 package final class ServiceCatalog: Sendable {
-    private struct Reading: Sendable {
-        let metadata: [UInt8]
-        let offers: [ServiceOffer]
-    }
-
     /// The version of the roster.
     let version: UInt64
     /// False while the node has not found its cluster, so that instances may be missing.
     package let isComplete: Bool
-    private let byName: [ServiceName: Service]
-    /// What was read of each member, so that the next catalog parses only changed metadata.
-    private let readings: [String: Reading]
+    /// The members that are alive or suspect, and whose latest record has not arrived.
+    package let behind: [MemberServices]
+    /// False for an observer and a node without lanes, which read only tags.
+    package let fetchesRecords: Bool
+    /// Sorted by the bytes of their names.
+    let members: [MemberServices]
+    /// Set for good once the node has fetched the records that it found when it joined.
+    private let hasCaughtUp: Bool
+    private let index: ServiceIndex
 
-    init(_ roster: RosterSnapshot, after previous: ServiceCatalog? = nil) {
-        var instances: [ServiceName: [ServiceInstance]] = [:]
-        var readings: [String: Reading] = [:]
-        for member in roster.snapshot.members where !member.metadata.isEmpty {
-            let known = previous?.readings[member.name]
-            let offers =
-                known.flatMap { $0.metadata == member.metadata ? $0.offers : nil }
-                ?? member.serviceOffers
-            readings[member.name] = Reading(metadata: member.metadata, offers: offers)
-            for offer in offers {
-                instances[offer.name, default: []]
-                    .append(ServiceInstance(member: member, offer: offer))
+    /// Reads only the members that differ from `previous`.
+    init(_ roster: RosterSnapshot, _ records: RecordStore.Contents, after previous: ServiceCatalog?)
+    {
+        let snapshot: MemberSnapshot = roster.snapshot
+        var rest: ArraySlice<MemberServices> = (previous?.members ?? [])[...]
+        members = snapshot.members.map { member in
+            if let known = rest.advance(to: member.name), known.isCurrent(for: member, records) {
+                return known
             }
+            return MemberServices(member, isLocal: snapshot.isLocal(member), records)
         }
-        version = roster.snapshot.version
-        isComplete = roster.isComplete
-        byName = Dictionary(
-            uniqueKeysWithValues: instances.map { ($0.key, Service($0.key, instances: $0.value)) }
-        )
-        self.readings = readings
+        var index: ServiceIndex = previous?.index ?? ServiceIndex()
+        index.apply(members.changes(since: previous?.members ?? []))
+        self.index = index
+        (version, isComplete) = (snapshot.version, roster.isComplete)
+        fetchesRecords = records.fetches
+        behind = members.filter { $0.known.isBehind && $0.member.isPresent }
+        let isFetching: Bool = behind.contains { $0.isAwaited && $0.held.record == nil }
+        hasCaughtUp = previous?.hasCaughtUp == true || roster.isComplete && !isFetching
     }
 
     /// All services, by name.
-    package var services: [Service] { byName.values.sorted { $0.name < $1.name } }
+    package var services: [Service] { index.names.sorted().compactMap { index[$0] } }
 
-    /// `nil` if no member announces the service.
-    package subscript(name: ServiceName) -> Service? { byName[name] }
+    /// `nil` if no member is known to have the service.
+    package subscript(name: ServiceName) -> Service? { index[name] }
 
-    /// Finds a service by what a client has written; throws 404 with the nearest name.
+    /// Finds a service for a request, by what the client has written.
+    ///
+    /// Throws 404 with the nearest name, or 503 if only a missing record can have a healthy
+    /// instance.
     package func service(named text: String) throws(Problem) -> Service {
-        if let service = ServiceName(text).flatMap({ byName[$0] }) { return service }
+        let name: ServiceName? = ServiceName(text)
+        let service: Service? = name.flatMap { index[$0] }
+        if let name, service?.healthy.isEmpty != false, mayHide(name) { throw notKnown(name) }
+        if let service { return service }
         guard isComplete else { throw .membersNotKnown }
-        throw .noSuchService(text, among: byName.keys.map(\.text))
+        throw .noSuchService(text, among: index.names.map(\.text))
+    }
+
+    /// The same for a list of instances, which needs no healthy one.
+    package func listed(_ text: String) throws(Problem) -> Service {
+        if let service = ServiceName(text).flatMap({ index[$0] }) { return service }
+        return try service(named: text)
+    }
+
+    /// Whether a member may have a healthy instance although neither tag nor record shows it.
+    package func mayHide(_ name: ServiceName) -> Bool { behind.contains { $0.known.mayHide(name) } }
+
+    /// The members that may have other instances of the service than the catalogue shows.
+    package func unknownMembers(of name: ServiceName) -> [String] {
+        behind.filter { $0.known.mayDiffer(in: name) }.map(\.member.name)
+    }
+
+    /// Whether this node knows which members have the service as well as the other nodes do.
+    ///
+    /// Otherwise it would give a key to another owner than they do.
+    package func knowsMembers(of name: ServiceName) -> Bool {
+        isComplete && (fetchesRecords && hasCaughtUp || !mayHide(name))
+    }
+
+    package func notKnown(_ name: ServiceName) -> Problem {
+        isComplete ? .instancesNotKnown(name, at: unknownMembers(of: name)) : .membersNotKnown
+    }
+
+    /// The instances of one member, of all services.
+    package func offers(of member: String) -> [ServiceOffer] {
+        members.first { $0.member.name == member }?.known.services.values.flatMap(\.self) ?? []
     }
 }
 
-extension Member {
-    /// The member's instance of a service; `nil` if it has no such service.
-    func instance(of service: ServiceName) -> ServiceInstance? {
-        serviceOffers.first { $0.name == service }.map { ServiceInstance(member: self, offer: $0) }
+extension [ServiceInstance] {
+    /// The names of the members of a sorted list, each once.
+    var memberNames: [String] {
+        var names: [String] = []
+        for instance in self where names.last?.hasSameBytes(as: instance.member.name) != true {
+            names.append(instance.member.name)
+        }
+        return names
     }
 
+    var byMember: [String: [ServiceInstance]] { Dictionary(grouping: self, by: \.member.name) }
+}
+
+extension Member {
     /// The IP address without brackets and zone.
     package var host: String {
         HostPort(authority: address).host.trimmed { $0 == "[" || $0 == "]" }.part(before: "%")
-    }
-
-    /// The services in the member's tags; empty for metadata of any other form.
-    package var serviceOffers: [ServiceOffer] {
-        MemberMetadata(metadata)?.services.map(ServiceTag.offers) ?? []
     }
 }

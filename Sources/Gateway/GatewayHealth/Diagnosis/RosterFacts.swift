@@ -47,13 +47,35 @@ extension RefusedReturns {
 }
 
 extension ServiceCatalog {
-    /// The services that have an instance which is not healthy.
+    /// The services that have an instance which is not healthy, or only by a redirect.
     var facts: Collected<[ServiceFacts]> {
         guard isComplete else {
             return .unknown("Services are not judged while members may be missing.")
         }
-        let impaired: [Service] = services.filter { $0.healthy.count < $0.instances.count }
-        return .known(impaired.map { ServiceFacts($0.name.text, $0.instances.map(\.facts)) })
+        let impaired: [Service] = services.filter {
+            $0.healthy.count < $0.instances.count || $0.healthy.contains(where: \.offer.isRedirected)
+        }
+        return .known(
+            impaired.map { service in
+                var facts = ServiceFacts(service.name.text, service.instances.map(\.facts))
+                facts.mayHaveMore = mayHide(service.name)
+                return facts
+            }
+        )
+    }
+
+    var missingRecords: MissingRecords {
+        var missing: MissingRecords = MissingRecords()
+        for services in behind {
+            let name: String = services.member.name
+            switch services.held.fault {
+            case .malformed: missing.malformed.append(name)
+            case .noRoom: missing.withoutRoom.append(name)
+            case nil where !fetchesRecords: missing.notFetched.append(name)
+            case nil, .late: missing.awaited.append(name)
+            }
+        }
+        return missing
     }
 }
 
@@ -68,11 +90,13 @@ extension ServiceInstance {
             case .left: .left
             case .unknown: .unknown
             }
-        return ServiceFacts.Instance(
+        var facts: ServiceFacts.Instance = ServiceFacts.Instance(
             at: member.name,
             judged,
             since: sinceUnixMilliseconds,
             evidence: InstanceBody(self).sentence
         )
+        (facts.id, facts.isRedirected) = (offer.id?.text, offer.isRedirected)
+        return facts
     }
 }

@@ -10,9 +10,14 @@ extension ServiceCatalog {
     private static let seriesLimit: Int = 1_000
 
     func write(to writer: inout ExpositionWriter) {
+        let missing: String = "Live members whose latest record of instances this node lacks."
+        writer.begin(.gauge("pingd_service_records_missing", missing))
+        if isComplete { writer.sample(UInt64(behind.count), LabelText([])) }
         let help = "Instances of each service, by health; only healthy is listed with 0."
         writer.begin(.gauge("pingd_service_instances", help))
         for service in services.prefix(isComplete ? Self.seriesLimit : 0) {
+            // A zero would raise the alert for a service that is down.
+            if service.healthy.isEmpty, mayHide(service.name) { continue }
             for health in ServiceInstance.Health.allCases {
                 let count = service.instances.count { $0.health == health }
                 guard count > 0 || health == .healthy else { continue }

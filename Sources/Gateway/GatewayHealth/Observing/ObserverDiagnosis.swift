@@ -34,7 +34,8 @@ struct ObserverDiagnosis: Sendable {
         if let round, members.isComplete {
             let former: [String: FormerMembers.Entry] = history.formerMembers
             facts.members = .known(members.snapshot.facts)
-            facts.services = roster.servicesSoFar.facts
+            let catalog: ServiceCatalog = roster.servicesSoFar
+            (facts.services, facts.missingRecords) = (catalog.facts, catalog.missingRecords)
             facts.gaps += round.report.unchecked
             facts.measured = round.report.findings.filter {
                 $0.kind != .memberFailed || former[$0.member ?? ""]?.ending != .removed

@@ -43,7 +43,7 @@ package final class DNSServer: Sendable {
         return DNSServer(try bound.get(), thread, responder)
     }
 
-    package func serve(_ roster: Roster) { responder.serve(roster) }
+    package func serve(_ roster: Roster) { responder.serve(roster, at: address) }
 
     package func stop() { thread.post { $0.stop() } }
 
@@ -65,6 +65,7 @@ final class DNSResponder: Sendable {
 
     private struct Source: Sendable {
         let roster: Roster
+        let address: SocketAddress
         var latest: (version: UInt64, directory: ZoneDirectory)?
     }
 
@@ -97,7 +98,9 @@ final class DNSResponder: Sendable {
 
     var readings: Readings { counts.withLock { Readings(Self.metrics, of: $0) } }
 
-    func serve(_ roster: Roster) { source.withLock { $0 = Source(roster: roster) } }
+    func serve(_ roster: Roster, at address: SocketAddress) {
+ source.withLock { $0 = Source(roster: roster, address: address) }
+ }
 
     /// `nil` for bytes that are dropped.
     func response(to query: [UInt8], by carrier: ClusterZone.Carrier) -> [UInt8]? {
@@ -119,7 +122,7 @@ final class DNSResponder: Sendable {
     /// The names of the present roster, collected once for each version; `nil` if it is incomplete.
     private var directory: ZoneDirectory? {
         source.withLock { source in
-            guard let roster = source?.roster, roster.isComplete else { return nil }
+            guard let roster = source?.roster, let address = source?.address, roster.isComplete else { return nil }
             if let latest = source?.latest, latest.version == roster.version {
                 return latest.directory
             }
@@ -127,7 +130,7 @@ final class DNSResponder: Sendable {
             guard let members = try? roster.complete(), let catalog = try? roster.services() else {
                 return nil
             }
-            let directory = ZoneDirectory(members, catalog)
+            let directory = ZoneDirectory(members, catalog, servedAt: address)
             source?.latest = (members.version, directory)
             return directory
         }
@@ -135,17 +138,39 @@ final class DNSResponder: Sendable {
 }
 
 extension ZoneDirectory {
-    fileprivate init(_ snapshot: MemberSnapshot, _ catalog: ServiceCatalog) {
-        self.init()
+    fileprivate init(_ snapshot: MemberSnapshot, _ catalog: ServiceCatalog, servedAt bound: SocketAddress) {
+        let host: String = snapshot.member(named: snapshot.localName)?.host ?? ""
+        let server: SocketAddress? = bound.isWildcard ? SocketAddress(literal: host, port: 0) : bound
+        self.init(server: server?.hostBytes ?? [127, 0, 0, 1], services: ListingCache(catalog).find)
         for member in snapshot.members where member.isPresent {
             guard let address = SocketAddress(literal: member.host, port: 0)?.hostBytes else {
                 continue
             }
             add(member: member.name, at: address)
         }
-        for service in catalog.services {
-            add(service: service.name.text, service.healthy.compactMap { Instance($0) })
+    }
+}
+
+/// Converts the instances of a service when it is first asked for.
+private final class ListingCache: Sendable {
+    private let catalog: ServiceCatalog
+    private let listings: Mutex<[ServiceName: ZoneDirectory.Listing]> = Mutex([:])
+
+    init(_ catalog: ServiceCatalog) { self.catalog = catalog }
+
+    func find(_ label: String) -> ZoneDirectory.Listing? {
+        guard let name = ServiceName(label) else { return nil }
+        if let known = listings.withLock({ $0[name] }) { return known }
+        guard let service = catalog[name] else {
+            return catalog.mayHide(name) ? ZoneDirectory.Listing([], isComplete: false) : nil
         }
+        // A tag's entry says whether any instance is healthy, but has the address of only one.
+        let isComplete: Bool =
+            !catalog.mayHide(name) && !service.healthy.contains(where: \.isSummary)
+        let instances = service.healthy.compactMap { ZoneDirectory.Instance($0) }
+        let listing: ZoneDirectory.Listing = .init(instances, isComplete: isComplete)
+        listings.withLock { $0[name] = listing }
+        return listing
     }
 }
 
@@ -153,10 +178,11 @@ extension ZoneDirectory.Instance {
     /// `nil` for an instance that only its member reaches.
     fileprivate init?(_ instance: ServiceInstance) {
         guard let (host, port) = instance.endpoint else { return nil }
+        let (member, weight): (String, Int) = (instance.member.name, instance.offer.weight)
         if let address = SocketAddress(literal: host, port: port)?.hostBytes {
-            self.init(member: instance.member.name, host: .address(address), port: port)
+            self.init(member: member, host: .address(address), port: port, weight: weight)
         } else if let name = DNSName(host: host) {
-            self.init(member: instance.member.name, host: .name(name), port: port)
+            self.init(member: member, host: .name(name), port: port, weight: weight)
         } else {
             return nil
         }

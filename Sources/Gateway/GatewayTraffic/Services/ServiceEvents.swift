@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayCluster
+package import GatewayCluster
 package import GatewayMessages
-package import Memberlist
+import Memberlist
 import Messaging
 import Reactor
 import ServiceRouting
@@ -16,31 +16,57 @@ package final class ServiceEvents: Sendable {
 
     private let feed: Feed
     /// The instances of the members that are alive or suspect, as they were last reported.
-    private let known = Mutex<[String: [ServiceInstance]]>([:])
+    private let reported: Mutex<[String: [ServiceInstance]]> = Mutex([:])
 
     package init(feed: Feed) { self.feed = feed }
 
-    /// Compares a member's services with those before the change.
-    package func hear(_ event: MemberEvent) {
-        if case .conflict = event { return }
-        let member = event.member
-        let instances = member.serviceOffers.map { ServiceInstance(member: member, offer: $0) }
-        let former = known.withLock { known in
-            defer { known[member.name] = member.isPresent && !instances.isEmpty ? instances : nil }
-            return known[member.name] ?? []
+    /// Compares a member's instances with those before the change.
+    package func hear(_ services: MemberServices) {
+        let member: Member = services.member
+        reported.withLock { reported in
+            let former: [ServiceInstance] = reported.removeValue(forKey: member.name) ?? []
+            let instances: [ServiceInstance] = Self.instances(of: services, after: former)
+            report(instances, after: former)
+            if member.isPresent, !instances.isEmpty { reported[member.name] = instances }
         }
+    }
+
+    private static func instances(of services: MemberServices, after former: [ServiceInstance])
+        -> [ServiceInstance]
+    {
+        let (member, known): (Member, KnownOffers) = (services.member, services.known)
+        let kept: [ServiceInstance] = former.map {
+            ServiceInstance(member: member, offer: $0.offer, isSummary: $0.isSummary)
+        }
+        // The tag's summary would appear as an instance, and be removed a moment later.
+        guard !services.isAwaited else {
+            return services.held.record?.offers.map { ServiceInstance(member: member, offer: $0) }
+                ?? kept
+        }
+        let listed: [ServiceInstance] = known.services.keys.sorted().flatMap(services.instances)
+        guard known.isBehind else { return listed }
+        // An instance that a missing record may still have is not known to be removed.
+        let identities: Set<ServiceOffer.Identity> = Set(listed.map(\.offer.identity))
+        let unsure: [ServiceInstance] = kept.filter {
+            known.mayDiffer(in: $0.offer.name) && !identities.contains($0.offer.identity)
+        }
+        return listed + unsure.prefix(ServiceOffer.limit)
+    }
+
+    private func report(_ instances: [ServiceInstance], after former: [ServiceInstance]) {
+        var rest: [ServiceOffer.Identity: ServiceInstance] = [:]
+        for instance in former { rest[instance.offer.identity] = instance }
         for instance in instances {
-            let before = former.first { $0.offer.name == instance.offer.name }
+            let before: ServiceInstance? = rest.removeValue(forKey: instance.offer.identity)
             guard before?.health != instance.health || before?.offer != instance.offer else {
                 continue
             }
             report(InstanceBody(instance), of: instance.offer.name)
         }
-        for instance in former
-        where !instances.contains(where: { $0.offer.name == instance.offer.name }) {
+        for instance in former where rest[instance.offer.identity] != nil {
             var body = InstanceBody(instance)
             (body.health, body.since) = (Self.removed, Self.now)
-            body.reason = "The member no longer has the service."
+            body.reason = "The member no longer has the instance."
             report(body, of: instance.offer.name)
         }
     }

@@ -57,10 +57,10 @@ package struct ServiceSettings: Sendable {
 
     package init() {}
 
-    /// The value of `ServiceTag` before the first check; its length never changes.
-    package var initialTag: String? {
+    /// The tag before the first check; the room that it needs never changes.
+    package var initialTag: ServiceSummary? {
         let now = WallClock.microseconds / 1_000_000
-        return ServiceTag.value(
+        return ServiceSummary(
             of: definitions.map { $0.offer(.starting, since: now, gossipHost: gossipHost) }
         )
     }

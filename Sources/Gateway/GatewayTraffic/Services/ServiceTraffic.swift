@@ -159,7 +159,7 @@ package final class ServiceTraffic: Sendable {
         let stalled = waiting.filter { now - $0.attempt.start >= Self.watchInterval }
         let members = access.roster.soFar.snapshot
         for (name, requests) in Dictionary(grouping: stalled, by: \.attempt.member) {
-            let offers = members.member(named: name)?.serviceOffers ?? []
+            let offers = access.roster.servicesSoFar.offers(of: name)
             // The node answers, but its checks say that the application hangs.
             let hanging = offers.filter { $0.state == .failing(.timeout) }.map(\.name)
             for (attempt, interrupt) in requests where hanging.contains(attempt.service) {

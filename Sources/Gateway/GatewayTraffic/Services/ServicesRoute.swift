@@ -21,14 +21,17 @@ package struct ServicesRoute: Sendable {
 
     private func list(_ request: Request) throws(Problem) -> Response {
         try request.query.allow()
-        let services = try roster.services().services.map { ServiceBody($0) }
-        return Response(json: ServicesBody(services: services), capacity: 1_024)
+        let catalog: ServiceCatalog = try roster.services()
+        var body = ServicesBody(services: catalog.services.map { ServiceBody($0, in: catalog) })
+        if !catalog.behind.isEmpty { body.notKnown = catalog.behind.map(\.member.name) }
+        return Response(json: body, capacity: 1_024)
     }
 
     private func single(_ request: Request) throws(Problem) -> Response {
         try request.query.allow()
-        let service = try roster.services().service(named: request.parameters["name"] ?? "")
-        return Response(json: ServiceBody(service), capacity: 1_024)
+        let (catalog, text) = (try roster.services(), request.parameters["name"] ?? "")
+        let service: Service = try catalog.listed(text)
+        return Response(json: ServiceBody(service, in: catalog), capacity: 1_024)
     }
 }
 

@@ -18,15 +18,18 @@ struct MemberLines: Equatable {
 
     /// What a template can show of a member.
     private enum Field: Equatable {
-        case name, ip, host, port, address, state, http, service
+        case name, ip, host, port, address, state, http, service, instance, weight
         case meta(String)
 
         private static let plain: [(word: String, field: Field)] = [
             ("name", .name), ("ip", .ip), ("host", .host), ("port", .port), ("address", .address),
             ("state", .state), ("http", .http), ("service", .service),
+            ("instance", .instance), ("weight", .weight),
         ]
 
         static let known = plain.map(\.word).joined(separator: ", ") + " and meta.TAG"
+
+        static let ofInstances: [Piece] = [.field(.service), .field(.instance), .field(.weight)]
 
         init?(_ word: String) {
             if word.hasPrefix("meta."), word.utf8.count > 5 {
@@ -38,7 +41,7 @@ struct MemberLines: Equatable {
             }
         }
 
-        /// `nil` if the member has no such tag, or does not tell.
+        /// `nil` if the member has no such tag, or does not tell; reads its first instance.
         func value(of member: MemberBody, service: ServiceName? = nil) -> String? {
             let address = HostPort(authority: member.address)
             switch self {
@@ -49,7 +52,11 @@ struct MemberLines: Equatable {
             case .address: return member.address
             case .state: return member.state
             case .http: return member.http
+            case .instance: return member.instances?.first?.id ?? InstanceID.standard.text
+            case .weight: return "\(member.instances?.first?.weight ?? ServiceOffer.standardWeight)"
             case .service:
+                if let instances = member.instances { return instances.first?.address }
+                // A node of 0.3.0 lists no instances.
                 let tag = Field.meta(ServiceTag.name).value(of: member) ?? ""
                 let offer = ServiceTag.offers(in: tag).first { $0.name == service }
                 return offer?.endpoint.map {
@@ -120,8 +127,8 @@ struct MemberLines: Equatable {
 
     /// The same lines for the instances of the service that `--service` names.
     func showing(_ name: String?) throws(PingctlError) -> MemberLines {
-        guard name != nil || !lines.joined().contains(.field(.service)) else {
-            throw .invalidTemplate(source: "-o", reason: "{{service}} needs --service NAME")
+        guard name != nil || !lines.joined().contains(where: Field.ofInstances.contains) else {
+            throw .invalidTemplate(source: "-o", reason: "{{instance}}, {{weight}} or {{service}} needs --service NAME")
         }
         var lines = self
         lines.service = name.flatMap { ServiceName($0) }
@@ -164,7 +171,8 @@ struct MemberLines: Equatable {
                 text += "\n"
                 continue
             }
-            for member in members {
+            let isOfInstances: Bool = line.contains(where: Field.ofInstances.contains)
+            for member in isOfInstances ? members.flatMap(Self.eachInstance) : members {
                 do throws(Omission) {
                     text += try written(line, member) + "\n"
                 } catch {
@@ -174,6 +182,15 @@ struct MemberLines: Equatable {
             }
         }
         return (text, omissions)
+    }
+
+    /// Repeats the member with one of its instances at a time.
+    private static func eachInstance(of member: MemberBody) -> [MemberBody] {
+        member.instances?.map { instance in
+            var single: MemberBody = member
+            single.instances = [instance]
+            return single
+        } ?? [member]
     }
 
     /// A line that a member does not get, without a reason if it lacks the tag.

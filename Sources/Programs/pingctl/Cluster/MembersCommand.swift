@@ -20,7 +20,8 @@ struct MembersCommand: GatewayCommand {
             -o hosts and -o template=TEXT write one line for each member that is alive or suspect, \
             for the configuration of other programs. A template can have {{name}}, {{ip}}, \
             {{host}} (the address, an IPv6 one in brackets), {{port}}, {{address}}, {{state}}, \
-            {{http}}, {{meta.TAG}}, and {{service}} (host:port of the --service); lines without \
+            {{http}}, {{meta.TAG}}, and for each healthy instance of the --service {{service}} \
+            (host:port), {{instance}} (its id) and {{weight}}; lines without \
             them are written once. Members without the tag, or whose service only they reach, are \
             left out. So are members whose name or tag could change the meaning of a line. \
             -o template=@FILE reads the template from a file.

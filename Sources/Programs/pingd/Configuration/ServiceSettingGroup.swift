@@ -145,13 +145,16 @@ extension Configuration {
         if proxyAddress == nil, !gateway.serviceDomains.isEmpty {
             throw refuse("service-domain", "works only with --proxy-listen; add that")
         }
+        if let excess = serviceSettings.initialTag?.excess(hasLanes: node.lanes) {
+            throw refuse("service", excess.reason)
+        }
         let missing = announcedMetadata.count - TagMetadata.limitBytes
         guard missing > 0, !services.definitions.isEmpty else { return }
         throw refuse(
             "service",
             "the services and the tags need \(missing) more "
                 + "\(missing == 1 ? "byte" : "bytes") than the \(TagMetadata.limitBytes) that a "
-                + "member has; use fewer or shorter names or tags"
+                + "member has; use fewer or shorter \(node.lanes ? "" : "names or ")tags"
         )
     }
 }
