@@ -177,7 +177,15 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 argumentParser,
             ]
         ),
-        program("pingsim", "Simulation", "TextForms", argumentParser),
+        program(
+            "pingsim",
+            "Simulation",
+            "TextForms",
+            "Determinism",
+            "ServiceRouting",
+            heap,
+            argumentParser
+        ),
     ],
 ]
 

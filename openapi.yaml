@@ -314,7 +314,9 @@ paths:
           in: query
           description: >-
             Only the instances of this service, of any health, with the labels
-            `__meta_pingd_service` and `__meta_pingd_health`. Without `port`, the targets are their
+            `__meta_pingd_service` and `__meta_pingd_health`, and if they have an id or tags,
+            `__meta_pingd_instance` and `__meta_pingd_instance_tags` (`,v2,canary,`). With `port`, a
+            member is one target. Without `port`, the targets are their
             addresses; instances that only their member reaches are left out.
           schema: { $ref: '#/components/schemas/ServiceName' }
           example: api
@@ -2480,6 +2482,10 @@ paths:
                 required: [services]
                 properties:
                   services: { type: array, items: { $ref: '#/components/schemas/Service' } }
+                  notKnown:
+                    type: array
+                    description: The members whose latest instances are not known; usually missing.
+                    items: { type: string }
               example:
                 services:
                   - name: api
@@ -3604,7 +3610,9 @@ components:
             code: unsupported-media-type
             retryable: false
     MembersNotKnown:
-      description: '`members-not-known`: the node has not found its cluster yet.'
+      description: >-
+        `members-not-known`: the node has not found its cluster yet. For a service also
+        `instances-not-known`: the node lacks the instances of the `members`.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
@@ -3619,6 +3627,7 @@ components:
     NoLiveMember:
       description: >-
         `no-live-member`: no member is alive, not even this node, or no candidate has the tags.
+        `instances-not-known`: the node lacks the instances of the `members`.
         `no-healthy-instance`: the service has no healthy instance. `members-not-known`: the node
         has not found its cluster yet.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
@@ -3779,7 +3788,7 @@ components:
     NoHealthyInstance:
       description: >-
         `no-healthy-instance`, with `Retry-After` and the reasons of up to 20 instances. Or
-        `members-not-known`, or `shutting-down`.
+        `members-not-known`, `instances-not-known` or `shutting-down`.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4109,6 +4118,10 @@ components:
         cause:
           type: string
           description: Why the member died, such as `process-ended`, if that is known.
+        instances:
+          type: array
+          description: The healthy instances of the service. Only in `/members?service=`.
+          items: { $ref: '#/components/schemas/Instance' }
         history:
           type: array
           maxItems: 10
@@ -4129,7 +4142,8 @@ components:
           type: boolean
           description: >-
             False while the node has not found its cluster, so that members may be missing. Nodes up
-            to 0.2.0 leave it out.
+            to 0.2.0 leave it out. With `service`, also false while the node does not know which
+            members have it.
         counts:
           type: object
           required: [alive, suspect, dead, left]
@@ -4691,11 +4705,15 @@ components:
         healthy: { type: integer, description: The number of healthy instances. }
         instances:
           type: array
-          description: Sorted by the names of their members.
+          description: Sorted by the names of their members, and then by id.
           items: { $ref: '#/components/schemas/Instance' }
+        notKnown:
+          type: array
+          description: Up to 20 members that may have other instances than these; usually missing.
+          items: { type: string }
     Instance:
       type: object
-      description: One service at one member.
+      description: One instance of a service.
       required: [member, health, since, scheme]
       properties:
         member: { type: string }
@@ -4712,6 +4730,20 @@ components:
           description: >-
             `host:port` at which other machines reach the application without the proxy; missing if
             only its member does.
+        id:
+          type: string
+          description: >-
+            Unique among the member's instances of the service; missing if the member names no
+            instance.
+        weight:
+          type: integer
+          description: Its share of the requests, from 1 to 10,000; missing if it is not known.
+        tags: { type: array, items: { type: string } }
+        note:
+          type: string
+          description: >-
+            A doubt, as a sentence: the check passes only by a redirect, or the entry stands for
+            instances that are not known.
     OwnInstance:
       type: object
       required: [service, instance, open]
@@ -5354,7 +5386,10 @@ components:
           type: integer
           minimum: 0
           description: How many of these bytes the tag `pingd` takes.
-        left: { type: integer, minimum: 0, description: How many bytes are free. }
+        left:
+          type: integer
+          minimum: 0
+          description: By how many bytes the tags can grow; the tag of services gives way to them.
         limit: { type: integer, const: 512 }
         told:
           type: boolean
@@ -5413,6 +5448,8 @@ components:
             - member-too-old
             - members-cut-off
             - members-not-known
+            - instances-not-known
+            - too-many-instances
             - metadata-too-large
             - method-not-allowed
             - misdirected-request

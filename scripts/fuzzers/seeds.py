@@ -328,6 +328,13 @@ def services():
     yield b"api:hfit3n1x0a;db:tref3n1x4k:5432;web:s5033n1x4k:443:fd00::1"
 
 
+def records():
+    """A member's record of instances, a request for it, and a tag that names it."""
+    yield b"k3x9a200007\napi:hfit3n1x0ar:3000:fd00::1 blue 19 v2,canary\ndb:tslo3n1x4kb  100 "
+    yield b"k3x9a200007web1"
+    yield b"api:hfit3n1x0a;~k3x9a200007"
+
+
 def looks(key):
     """A field of what real clusters have answered."""
     for file in sorted((VECTORS / "clusters").glob("*.json")):
@@ -356,6 +363,7 @@ TARGETS = {
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
+    "record": records,
 }
 
 

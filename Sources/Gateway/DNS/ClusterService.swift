@@ -141,7 +141,7 @@ extension DNSQuestion {
         case .text: type == .text || type == .any
         case .address(let address):
             type == .any || type == (address.count == 4 ? .address : .address6)
-        case .zone, .options, .other: false
+        case .server, .zone, .options, .other: false
         }
     }
 }

@@ -56,7 +56,8 @@ private struct DNSWriter {
         // The options have the high bits of the code, as for BADVERS (RFC 8906 §8.2.2).
         let isExtended: Bool = message.records.contains { $0.isOptions && $0.lifetime >> 24 != 0 }
         // Whatever is said about a name is authoritative (RFC 6762 §18.4).
-        if message.isResponse, !isExtended, message.code == .noError || message.code == .noSuchName {
+        if message.isResponse, !isExtended, message.code == .noError || message.code == .noSuchName
+        {
             flags |= 0x0400
         }
         if message.isTruncated { flags |= 0x0200 }

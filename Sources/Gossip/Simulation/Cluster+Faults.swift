@@ -30,7 +30,8 @@ extension Cluster {
         case .crash(let node): stop(node, hasLeft: false)
         case .restart(let node): start(node)
         case .leave(let node): leave(node)
-        case .updateMetadata(let node): updateMetadata(node, to: number)
+        case .updateMetadata(let node):
+            updateMetadata(node, to: [0xDA, UInt8(number >> 8 & 255), UInt8(number & 255)])
         case .healAll: healAll()
         }
     }
@@ -92,10 +93,9 @@ extension Cluster {
         call(number) { $0.leave(at: $1) }
     }
 
-    private mutating func updateMetadata(_ number: Int, to value: Int) {
+    package mutating func updateMetadata(_ number: Int, to metadata: [UInt8]) {
         let node = nodes[number]
         guard node.isUp, !node.isPaused, !node.participant.isLeaving else { return }
-        let metadata = [0xDA, UInt8(truncatingIfNeeded: value >> 8), UInt8(value & 255)]
         do {
             try call(number) { try $0.updateMetadata(metadata, for: 1, at: $1) }
         } catch {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 import Membership
 import Wire
 
@@ -122,7 +122,7 @@ package struct NetworkConditions: Equatable, Sendable {
     /// A local network: up to some milliseconds, and no loss.
     package static let good = NetworkConditions()
 
-    func delay(using random: inout SplitMix64) -> Duration {
+    package func delay(using random: inout SplitMix64) -> Duration {
         switch delay {
         case .uniform(let from, let to): return from + random.part(of: to - from)
         case .longTailed(let least):

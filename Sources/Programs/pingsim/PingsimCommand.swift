@@ -20,12 +20,13 @@ struct PingsimCommand: AsyncParsableCommand {
               pingsim converge --nodes 30 100 1000 --plot news.svg
               pingsim converge --join --nodes 1000
               pingsim crashes --nodes 16 100
+              pingsim catalogue --nodes 1000 --instances 20
               pingsim doctor --seeds 200 --faults 2
             """,
         subcommands: [
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
             ConvergeCommand.self, CrashesCommand.self, FalseDeathsCommand.self,
-            DoctorScoreCommand.self,
+            DoctorScoreCommand.self, CatalogueCommand.self,
         ]
     )
 }

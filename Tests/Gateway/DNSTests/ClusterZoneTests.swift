@@ -10,16 +10,13 @@ import Testing
     private static let six: [UInt8] = [0xFD] + [UInt8](repeating: 0, count: 14) + [3]
 
     private let zone: ClusterZone
-    private var directory: ZoneDirectory = ZoneDirectory()
+    private var directory: ZoneDirectory
 
     init() throws {
         zone = try #require(ClusterZone(domain: "Pingd."))
-        directory.add(member: "Web1", at: [10, 0, 0, 1])
-        directory.add(member: "db.example.org", at: [10, 0, 0, 2])
-        directory.add(member: "web3", at: Self.six)
         let named = try #require(DNSName(host: "api.example.org"))
-        directory.add(
-            service: "api",
+        var services: [String: ZoneDirectory.Listing] = [:]
+        services["api"] = .init(
             [
                 .init(member: "Web1", host: .address([10, 0, 0, 1]), port: 80),
                 .init(member: "no name", host: .address([10, 0, 0, 9]), port: 81),
@@ -27,13 +24,22 @@ import Testing
                 .init(member: "web4", host: .name(named), port: 83),
             ]
         )
-        directory.add(service: "idle", [])
-        directory.add(
-            service: "many",
+        services["idle"] = .init([])
+        services["hidden"] = .init([], isComplete: false)
+        services["canary"] = .init(
+            [(80, 10), (81, 1), (80, 9)].map { (port: UInt16, weight: Int) in
+                .init(member: "Web1", host: .address([10, 0, 0, 1]), port: port, weight: weight)
+            }
+        )
+        services["many"] = .init(
             (0..<200).map {
                 .init(member: "m\($0)", host: .address([10, 1, 0, UInt8($0)]), port: 1)
             }
         )
+        directory = ZoneDirectory(server: [10, 0, 0, 1]) { [services] in services[$0] }
+        directory.add(member: "Web1", at: [10, 0, 0, 1])
+        directory.add(member: "db.example.org", at: [10, 0, 0, 2])
+        directory.add(member: "web3", at: Self.six)
     }
 
     private func query(_ name: String, _ type: DNSType, packetBytes: UInt16? = nil) -> DNSMessage {
@@ -92,7 +98,11 @@ import Testing
             "web1.node.pingd", "0a000009.addr.pingd", "web3.node.pingd", "api.example.org",
         ]
         let expected = try zip(80..., hosts).map { port, host in
-            DNSRecord.Content.service(port: UInt16(port), host: try #require(DNSName(host: host)))
+            DNSRecord.Content.service(
+                port: UInt16(port),
+                host: try #require(DNSName(host: host)),
+                weight: 25_600
+            )
         }
         #expect(response.records.prefix(response.answerCount).map(\.content) == expected)
         let found = try hosts.dropLast().flatMap { try addresses($0, .any) }
@@ -105,7 +115,7 @@ import Testing
         tests.directory.add(member: "web1", at: [10, 0, 0, 5])
         let host = try #require(DNSName(host: "0a000001.addr.pingd"))
         let first = try tests.ask(query("api.service.pingd", .service)).records.first
-        #expect(first?.content == .service(port: 80, host: host))
+        #expect(first?.content == .service(port: 80, host: host, weight: 25_600))
     }
 
     @Test(arguments: [
@@ -121,6 +131,25 @@ import Testing
         #expect(response.records.map(\.content) == [.other(.zone)])
     }
 
+    @Test func `weights keep their ratio when they are divided by 256`() throws {
+        let host = try #require(DNSName(host: "web1.node.pingd"))
+        let records = try ask(query("canary.service.pingd", .service)).records.map(\.content)
+        #expect(records[0] == .service(port: 80, host: host, weight: 19 * 256))
+        #expect(records[1] == .service(port: 81, host: host, weight: 256))
+        #expect(ClusterZone.scaled([1_900, 100]) == [4_864, 256])
+        #expect(ClusterZone.scaled([10_000, 1]) == [65_535, 6])
+    }
+
+    @Test func `the top of the zone names its server`() throws {
+        let records = try ask(query("pingd", .server)).records.map(\.content)
+        #expect(records == [.other(.server), .address([10, 0, 0, 1])])
+        #expect(try ask(query("pingd", .any)).answerCount == 2)
+    }
+
+    @Test func `instances that are not known are not denied`() throws {
+        #expect(try ask(query("hidden.service.pingd", .address)).code == .serverFailure)
+    }
+
     @Test func `nothing is said of a cluster that is not known`() throws {
         let bytes = query("nope.service.pingd", .address).encoded
         let response = try #require(zone.response(to: bytes, by: .packet, chance: 0, from: nil))
@@ -133,6 +162,8 @@ import Testing
         var odd = query("pingd", .zone, packetBytes: 512)
         odd.records[0].lifetime = 1 << 16
         #expect(try ask(odd).records.map(\.lifetime) == [1 << 24], "BADVERS")
+        let sent = zone.response(to: odd.encoded, by: .packet, chance: 0, from: directory)
+        #expect(try #require(sent).bytes[2] & 0x04 == 0, "BADVERS is not authoritative")
         odd.operation = 5
         #expect(try ask(odd).code == .notImplemented)
         #expect(try ask(DNSMessage()).code == .formatError)

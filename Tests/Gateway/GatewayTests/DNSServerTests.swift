@@ -59,6 +59,14 @@ import Testing
         return try DNSMessage(connection.bytes(Int(length[0]) << 8 | Int(length[1])))
     }
 
+    @Test func `a name that a missing record may have is not denied`() throws {
+        set([Self.member("b", .alive, "hfit000000:80;~00000700001")])
+        #expect(try ask("api.service.pingd").answerCount == 1)
+        #expect(try ask("db.service.pingd").code == .serverFailure)
+        set([Self.member("b", .alive, "hfit000000:80;_00000700002")])
+        #expect(try ask("db.service.pingd").code == .noSuchName)
+    }
+
     @Test func `only healthy instances that other machines reach are answered`() throws {
         let others = [
             Self.member("b", .alive, "hfit000000"), Self.member("c", .alive, "href000000:80"),

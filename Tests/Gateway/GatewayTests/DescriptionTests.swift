@@ -129,6 +129,7 @@ import Testing
         ServiceName("a").map { name -> [Problem] in
             [
                 .noSuchService("a", among: []), .notProxied(name),
+                .instancesNotKnown(name, at: ["a"]), .notAnnounced("a", limit: 1),
                 .noHealthyInstance(Service(name, instances: [])),
             ]
         } ?? []

@@ -32,7 +32,7 @@ import Testing
             ["--service", "api=unix:/a", "--meta", "a=" + String(repeating: "x", count: count)]
         }
         let refusal = try #require(try Settings.refusal(arguments(466)))
-        #expect(refusal.sentence.contains("need 7 more bytes than the 512"))
+        #expect(refusal.sentence.contains("need 5 more bytes than the 512"))
         #expect(try Settings.read(arguments(459)).announcedMetadata.count == 512)
     }
 

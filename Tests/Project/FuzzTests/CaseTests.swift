@@ -35,6 +35,7 @@ import Testing
         Target(name: "snappy", check: SnappyProperties.check),
         Target(name: "answer", check: AnswerProperties.check),
         Target(name: "state", check: StateProperties.check),
+        Target(name: "record", check: ServiceRecordProperties.check),
         Target(name: "services", check: ServiceTagProperties.check),
     ]
 

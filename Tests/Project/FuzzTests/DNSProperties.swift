@@ -25,12 +25,13 @@ enum DNSProperties {
     }
 
     private static let directory: ZoneDirectory = {
-        var directory = ZoneDirectory()
-        directory.add(member: "web1", at: [10, 0, 0, 1])
         let instances: [ZoneDirectory.Instance] = (1...40).map {
             .init(member: "web\($0)", host: .address([10, 0, 0, UInt8($0)]), port: 80)
         }
-        directory.add(service: "api", instances)
+        var directory = ZoneDirectory(server: [10, 0, 0, 1]) {
+            $0 == "api" ? .init(instances) : nil
+        }
+        directory.add(member: "web1", at: [10, 0, 0, 1])
         return directory
     }()
 

@@ -69,7 +69,10 @@ import Testing
             "CWatchdog", "FoundationEssentials", "Glibc", "TextForms", "Inspection", "Reactor",
             "Wire", "WireSecurity", "Dispatch", "MemberAddresses", "ServiceRouting",
         ],
-        "pingsim": ["Simulation", "ArgumentParser", "Glibc", "TextForms"],
+        "pingsim": [
+            "Simulation", "ArgumentParser", "Glibc", "TextForms", "Determinism", "ServiceRouting",
+            "HeapModule",
+        ],
         "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],
     ]
 

@@ -31,7 +31,8 @@ const userEvent = (event, id) => ({ topic: "event", kind: "event", at: Date.pars
 
 const serviceEvent = ({ at, service, instance }, id) => ({ topic: "member", kind: "service",
   at: Date.parse(at), key: `service ${id}`, tone: toneOfHealth(instance.health),
-  summary: `${service} at ${instance.member}: ${instance.health}. ${instance.reason ?? ""}` });
+  summary: `${service} at ${[instance.member, instance.id].filter(Boolean).join("/")}: `
+    + `${instance.health}. ${instance.reason ?? ""}` });
 
 const log = event => {
   events.push(event);

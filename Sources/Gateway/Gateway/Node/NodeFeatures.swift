@@ -21,6 +21,7 @@ final class NodeFeatures: Sendable {
     let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
+    let announcer: ServiceAnnouncer
     let records: RecordDriver
     let metadata: MetadataEditor
     let localServices: LocalServices
@@ -57,7 +58,7 @@ final class NodeFeatures: Sendable {
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
         records = RecordDriver(access: access)
-        let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata, records: records)
+        announcer = ServiceAnnouncer(editor: metadata, records: records)
         localServices = LocalServices(announcer: announcer, proxy: proxy, logger: logger)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)

@@ -44,23 +44,23 @@ package struct DiscoveryRoute: Sendable {
             // With a port, all instances of a member would be the same target.
             let best: ServiceInstance? = instances.first { $0?.health == .healthy } ?? instances[0]
             for instance in query.port == nil ? instances : [best] {
-            let target =
-                query.port.map { "\(HostPort(authority: member.address).host):\($0)" }
-                ?? (service == nil
-                    ? writer.http(of: member, isSelf: isSelf, metadata) : instance?.address)
-            guard let target, !target.hasPrefix("unix:") else { continue }
-            json.openObject()
-            json.key("targets")
-            json.openArray()
-            json.string(target)
-            json.closeArray()
-            json.key("labels")
-            let speaksTLS =
-                instance.map { $0.offer.scheme == .https }
-                ?? (isSelf ? writer.speaksTLS : metadata?.speaksTLS == true)
-            let scheme = query.port == nil && speaksTLS ? [("__scheme__", "https")] : []
-            write(labels(of: member, metadata, instance) + scheme, to: &json)
-            json.closeObject()
+                let target =
+                    query.port.map { "\(HostPort(authority: member.address).host):\($0)" }
+                    ?? (service == nil
+                        ? writer.http(of: member, isSelf: isSelf, metadata) : instance?.address)
+                guard let target, !target.hasPrefix("unix:") else { continue }
+                json.openObject()
+                json.key("targets")
+                json.openArray()
+                json.string(target)
+                json.closeArray()
+                json.key("labels")
+                let speaksTLS =
+                    instance.map { $0.offer.scheme == .https }
+                    ?? (isSelf ? writer.speaksTLS : metadata?.speaksTLS == true)
+                let scheme = query.port == nil && speaksTLS ? [("__scheme__", "https")] : []
+                write(labels(of: member, metadata, instance) + scheme, to: &json)
+                json.closeObject()
             }
         }
         json.closeArray()
@@ -73,7 +73,8 @@ package struct DiscoveryRoute: Sendable {
         let catalog: ServiceCatalog = try roster.services()
         let service: Service = try catalog.listed(name)
         guard catalog.knowsMembers(of: service.name),
-            query.port != nil || !service.instances.contains(where: { $0.isSummary && $0.member.isPresent })
+            query.port != nil
+                || !service.instances.contains(where: { $0.isSummary && $0.member.isPresent })
         else { throw catalog.notKnown(service.name) }
         return service.instances
     }

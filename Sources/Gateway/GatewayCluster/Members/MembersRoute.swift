@@ -209,7 +209,11 @@ package struct MemberWriter {
         speaksTLS = server.speaksTLS
     }
 
-    func list(_ roster: RosterSnapshot, including filter: MemberFilter = .all, of service: ServiceMembers? = nil) -> [UInt8] {
+    func list(
+        _ roster: RosterSnapshot,
+        including filter: MemberFilter = .all,
+        of service: ServiceMembers? = nil
+    ) -> [UInt8] {
         let (snapshot, causes) = (roster.snapshot, roster.causes)
         var json = JSONWriter(capacity: 256 + 384 * snapshot.members.count)
         json.openObject()
@@ -281,7 +285,9 @@ package struct MemberWriter {
         }
         if let instances {
             json.key("instances")
-            json.write(instances)
+            json.openArray()
+            for instance in instances { json.write(instance) }
+            json.closeArray()
         }
         json.closeObject()
     }

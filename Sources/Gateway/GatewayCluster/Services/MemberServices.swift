@@ -23,7 +23,10 @@ package final class MemberServices: Sendable {
         own = isLocal ? records.own : nil
         known =
             own.map { KnownOffers($0) }
-            ?? KnownOffers(tag: MemberMetadata(member.metadata)?.services ?? "", record: held.record)
+            ?? KnownOffers(
+                tag: MemberMetadata(member.metadata)?.services ?? "",
+                record: held.record
+            )
         hasLanes = LaneCapability(metadata: member.metadata) != nil
         isAwaited =
             known.isBehind && member.isPresent && hasLanes && records.fetches && held.fault == nil

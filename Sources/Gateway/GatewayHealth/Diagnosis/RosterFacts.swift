@@ -53,7 +53,8 @@ extension ServiceCatalog {
             return .unknown("Services are not judged while members may be missing.")
         }
         let impaired: [Service] = services.filter {
-            $0.healthy.count < $0.instances.count || $0.healthy.contains(where: \.offer.isRedirected)
+            $0.healthy.count < $0.instances.count
+                || $0.healthy.contains(where: \.offer.isRedirected)
         }
         return .known(
             impaired.map { service in

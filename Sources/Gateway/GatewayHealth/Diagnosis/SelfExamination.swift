@@ -27,6 +27,7 @@ struct SelfExamination: Sendable {
         /// What this node cannot know at the moment, a sentence each.
         var unchecked: [String]
         var services: Collected<[ServiceFacts]> = .notAsked
+        var missingRecords: MissingRecords = MissingRecords()
         /// The members that this node does not reach directly.
         var routes: [String: LaneRoute] = [:]
         var refusedReturns: RefusedReturns = RefusedReturns()
@@ -38,6 +39,7 @@ struct SelfExamination: Sendable {
         func facts(links: [FindingBody], nodes: [FindingBody]) -> ClusterFacts {
             var facts: ClusterFacts = ClusterFacts(from: .inside)
             (facts.members, facts.services) = (.known(roster.facts), services)
+            facts.missingRecords = missingRecords
             facts.measured = links + routeFindings(beside: links) + nodes
             facts.gaps = unchecked
             facts.unansweredJoins = unansweredJoins
@@ -87,6 +89,7 @@ struct SelfExamination: Sendable {
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors
         if let journal { figures.stored = await stored(in: journal) }
+        let catalog: ServiceCatalog = access.roster.servicesSoFar
         return Result(
             report: report,
             roster: roster.snapshot,
@@ -96,7 +99,8 @@ struct SelfExamination: Sendable {
             unchecked: Self.unchecked(report.name, readiness)
                 + (figures.stored?.isComplete == false
                     ? ["The journal of \(report.name) has not told what waits in it."] : []),
-            services: access.roster.servicesSoFar.facts,
+            services: catalog.facts,
+            missingRecords: catalog.missingRecords,
             routes: access.node.routes.all,
             refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
             // A node that has not joined says so, with the same addresses.

@@ -99,8 +99,8 @@ final class DNSResponder: Sendable {
     var readings: Readings { counts.withLock { Readings(Self.metrics, of: $0) } }
 
     func serve(_ roster: Roster, at address: SocketAddress) {
- source.withLock { $0 = Source(roster: roster, address: address) }
- }
+        source.withLock { $0 = Source(roster: roster, address: address) }
+    }
 
     /// `nil` for bytes that are dropped.
     func response(to query: [UInt8], by carrier: ClusterZone.Carrier) -> [UInt8]? {
@@ -122,7 +122,8 @@ final class DNSResponder: Sendable {
     /// The names of the present roster, collected once for each version; `nil` if it is incomplete.
     private var directory: ZoneDirectory? {
         source.withLock { source in
-            guard let roster = source?.roster, let address = source?.address, roster.isComplete else { return nil }
+            guard let roster = source?.roster, let address = source?.address, roster.isComplete
+            else { return nil }
             if let latest = source?.latest, latest.version == roster.version {
                 return latest.directory
             }
@@ -138,10 +139,18 @@ final class DNSResponder: Sendable {
 }
 
 extension ZoneDirectory {
-    fileprivate init(_ snapshot: MemberSnapshot, _ catalog: ServiceCatalog, servedAt bound: SocketAddress) {
+    fileprivate init(
+        _ snapshot: MemberSnapshot,
+        _ catalog: ServiceCatalog,
+        servedAt bound: SocketAddress
+    ) {
         let host: String = snapshot.member(named: snapshot.localName)?.host ?? ""
-        let server: SocketAddress? = bound.isWildcard ? SocketAddress(literal: host, port: 0) : bound
-        self.init(server: server?.hostBytes ?? [127, 0, 0, 1], services: ListingCache(catalog).find)
+        let server: SocketAddress? =
+            bound.isWildcard ? SocketAddress(literal: host, port: 0) : bound
+        self.init(
+            server: server?.hostBytes ?? [127, 0, 0, 1],
+            services: ListingCache(catalog).find
+        )
         for member in snapshot.members where member.isPresent {
             guard let address = SocketAddress(literal: member.host, port: 0)?.hostBytes else {
                 continue

@@ -164,7 +164,7 @@ package struct FalseDeaths: Equatable, Sendable {
 
 extension ClusterSettings {
     /// A large cluster whose nodes know each other from the start, with the cheapest checks.
-    static func atRest(nodes: Int) -> ClusterSettings {
+    package static func atRest(nodes: Int) -> ClusterSettings {
         var settings = ClusterSettings(nodes: nodes)
         settings.form = .values
         settings.checksEvery = 0

@@ -128,7 +128,10 @@ struct MemberLines: Equatable {
     /// The same lines for the instances of the service that `--service` names.
     func showing(_ name: String?) throws(PingctlError) -> MemberLines {
         guard name != nil || !lines.joined().contains(where: Field.ofInstances.contains) else {
-            throw .invalidTemplate(source: "-o", reason: "{{instance}}, {{weight}} or {{service}} needs --service NAME")
+            throw .invalidTemplate(
+                source: "-o",
+                reason: "{{instance}}, {{weight}} or {{service}} needs --service NAME"
+            )
         }
         var lines = self
         lines.service = name.flatMap { ServiceName($0) }
