@@ -5433,6 +5433,7 @@ components:
             - idempotency-key-in-flight
             - idempotency-key-interrupted
             - idempotency-key-reused
+            - instances-not-known
             - invalid-request
             - join-failed
             - journal-unavailable
@@ -5448,8 +5449,6 @@ components:
             - member-too-old
             - members-cut-off
             - members-not-known
-            - instances-not-known
-            - too-many-instances
             - metadata-too-large
             - method-not-allowed
             - misdirected-request
@@ -5478,6 +5477,7 @@ components:
             - timeout
             - tls-required
             - too-many-consumers
+            - too-many-instances
             - unauthorized
             - unknown-call
             - unknown-consumer

@@ -189,7 +189,10 @@ extension Upstream {
         let name = try #require(ServiceName("a"))
         settings.definitions = [ServiceDefinition(name, at: try UpstreamAddress(url))]
         settings.gossipHost = gossipHost
-        #expect(settings.initialTag?.dropFirst("a:hnew000000".count) == ending[...])
+        #expect(
+            settings.initialTag?.value(within: 512, hasLanes: true).dropFirst("a:hnew000000".count)
+                == ending[...]
+        )
     }
 
     @Test func `the host of a service leads to it, and never to the API`() async throws {

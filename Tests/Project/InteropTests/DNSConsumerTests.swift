@@ -10,7 +10,8 @@ extension RealPrograms {
     /// Programs that find instances by DNS, configured as `docs/api/dns.md` says.
     @Suite(.enabled(if: TestRun.has("haproxy", "nginx", "unbound", "dig"), "scripts/test --peers"))
     struct DNSConsumerTests {
-        private let (dns, front) = (TestPort.next(), TestPort.next())
+        private let dns = TestPort.next()
+        private let front = TestPort.next()
         private let ports = [TestPort.next(), TestPort.next()]
         private let node: NodeProcess
 
