@@ -4143,7 +4143,7 @@ components:
           description: >-
             False while the node has not found its cluster, so that members may be missing. Nodes up
             to 0.2.0 leave it out. With `service`, also false while the node does not know which
-            members have it.
+            instances it has.
         counts:
           type: object
           required: [alive, suspect, dead, left]

@@ -86,6 +86,12 @@ import Testing
         #expect(ServiceSummary(of: offers)?.value(within: 69, hasLanes: false).count == 69)
     }
 
+    @Test func `the tag of a node that starts has its services, and keeps its stamp`() throws {
+        #expect(tag([try offer("api", "a", .starting)], .pending) == "api:hnew3o9q80;_00000000000")
+        let initial = "api:hnew3o9q80;~00000000000"
+        #expect(ServiceSummary(initial: initial).value(within: 450, hasLanes: true) == initial)
+    }
+
     @Test func `an older record counts unless the tag contradicts it`() throws {
         let (api, db) = (try offer("api", "a"), try offer("db", "a"))
         let old = ServiceRecord([api, db, try offer("gone", "a")], version: version)

@@ -114,13 +114,15 @@ package final class MembersRoute: Sendable {
 /// The members that `GET /members?service=` lists.
 struct ServiceMembers {
     let healthy: [String: [ServiceInstance]]
-    /// False if members may be missing because their records are.
+    /// False if members or instances may be missing because their records are.
     let isComplete: Bool
 
     init(_ name: ServiceName, in catalog: ServiceCatalog) {
         let instances: [ServiceInstance] = catalog[name]?.healthy ?? []
         healthy = instances.byMember
-        isComplete = catalog.knowsMembers(of: name) && !(instances.isEmpty && catalog.mayHide(name))
+        isComplete =
+            catalog.knowsMembers(of: name) && !(instances.isEmpty && catalog.mayHide(name))
+            && (catalog.hasCaughtUp || !instances.contains(where: \.isSummary))
     }
 }
 

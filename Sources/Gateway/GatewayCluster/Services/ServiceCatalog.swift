@@ -82,7 +82,7 @@ package final class ServiceCatalog: Sendable {
     /// Sorted by the bytes of their names.
     let members: [MemberServices]
     /// Set for good once the node has fetched the records that it found when it joined.
-    private let hasCaughtUp: Bool
+    let hasCaughtUp: Bool
     private let index: ServiceIndex
 
     /// Reads only the members that differ from `previous`.
@@ -103,7 +103,8 @@ package final class ServiceCatalog: Sendable {
         fetchesRecords = records.fetches
         behind = members.filter { $0.known.isBehind && $0.member.isPresent }
         let isFetching: Bool = behind.contains { $0.isAwaited && $0.held.record == nil }
-        hasCaughtUp = previous?.hasCaughtUp == true || roster.isComplete && !isFetching
+        hasCaughtUp =
+            previous?.hasCaughtUp == true || records.fetches && roster.isComplete && !isFetching
     }
 
     /// All services, by name.
@@ -143,7 +144,7 @@ package final class ServiceCatalog: Sendable {
     ///
     /// Otherwise it would give a key to another owner than they do.
     package func knowsMembers(of name: ServiceName) -> Bool {
-        isComplete && (fetchesRecords && hasCaughtUp || !mayHide(name))
+        isComplete && (hasCaughtUp || !mayHide(name))
     }
 
     package func notKnown(_ name: ServiceName) -> Problem {

@@ -30,6 +30,8 @@ extension RecordStamp {
 package struct ServiceSummary: Equatable, Sendable {
     private let offers: [ServiceOffer]
     private let version: RecordVersion
+    /// The stamp of the tag from which `offers` were read.
+    private var initial: RecordStamp?
 
     /// `nil` without instances.
     package init?(of offers: [ServiceOffer], version: RecordVersion = .pending) {
@@ -38,7 +40,9 @@ package struct ServiceSummary: Equatable, Sendable {
     }
 
     /// Continues the tag with which the node has started.
-    package init(initial tag: String) { (offers, version) = (ServiceTag.offers(in: tag), .pending) }
+    package init(initial tag: String) {
+        (offers, version, initial) = (ServiceTag.offers(in: tag), .pending, RecordStamp(in: tag))
+    }
 
     /// Names the limit that the instances exceed, whatever the room; `nil` if they keep all.
     package func excess(hasLanes: Bool) -> (reason: String, limit: Int)? {
@@ -59,13 +63,15 @@ package struct ServiceSummary: Equatable, Sendable {
     /// The length of that form does not depend on health. Without lanes no member could fetch a
     /// record, so each service must have its entry.
     package func value(within room: Int, hasLanes: Bool) -> String {
-        if offers.count <= ServiceTag.maximumServices, isPlain,
+        if initial == nil, offers.count <= ServiceTag.maximumServices, isPlain,
             let whole = ServiceTag.value(of: offers), whole.utf8.count <= room
         {
             return whole
         }
         guard hasLanes else { return offers.map(Self.entry).joined(separator: ";") }
-        guard version != .pending, room > RecordStamp.bytes else {
+        // A node with small packets has less room, and learns that only once it has started.
+        let room: Int = version == .pending ? room / 2 : room
+        guard room > RecordStamp.bytes else {
             return RecordStamp(version: version, listsAll: false).text
         }
         var services: [ServiceName: [ServiceOffer]] = Dictionary(grouping: offers, by: \.name)
@@ -79,7 +85,8 @@ package struct ServiceSummary: Equatable, Sendable {
             left -= bytes
             entries.append(Self.entry(instances.min { Self.rank($0) < Self.rank($1) } ?? offer))
         }
-        entries.append(RecordStamp(version: version, listsAll: entries.count == count).text)
+        let listsAll: Bool = entries.count == count && initial?.listsAll != false
+        entries.append(RecordStamp(version: version, listsAll: listsAll).text)
         return entries.joined(separator: ";")
     }
 
