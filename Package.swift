@@ -178,7 +178,15 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 argumentParser,
             ]
         ),
-        program("pingsim", "Simulation", "TextForms", argumentParser),
+        program(
+            "pingsim",
+            "Simulation",
+            "TextForms",
+            "Determinism",
+            "ServiceRouting",
+            heap,
+            argumentParser
+        ),
     ],
 ]
 

@@ -131,6 +131,7 @@ import Testing
                 .noSuchService("a", among: []), .notProxied(name),
                 .noSuchInstance("a", of: "a"), .notRegistrable("a"), .instanceOfSettings(.upstream),
                 .instancesNotStored,
+                .instancesNotKnown(name, at: ["a"]), .notAnnounced("a", limit: 1),
                 .noHealthyInstance(Service(name, instances: [])),
             ]
         } ?? []

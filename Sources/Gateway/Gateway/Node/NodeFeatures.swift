@@ -21,6 +21,8 @@ final class NodeFeatures: Sendable {
     let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
     let upgrades = UpgradeLimit()
+    let announcer: ServiceAnnouncer
+    let records: RecordDriver
     let metadata: MetadataEditor
     let localServices: LocalServices
     let traffic: ServiceTraffic
@@ -55,13 +57,9 @@ final class NodeFeatures: Sendable {
         proxy = parts.proxy
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
-        let announcer: ServiceAnnouncer = ServiceAnnouncer(editor: metadata)
-        localServices = LocalServices(
-            announcer: announcer,
-            proxy: proxy,
-            store: parts.instances,
-            logger: logger
-        )
+        records = RecordDriver(access: access)
+        announcer = ServiceAnnouncer(editor: metadata, records: records)
+        localServices = LocalServices(announcer: announcer, proxy: proxy, store: parts.instances, logger: logger)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
@@ -157,6 +155,7 @@ final class NodeFeatures: Sendable {
                 case .proxy: proxy.map { _ in localServices.takeForUpstream }
                 case .service: { @Sendable [localServices] in localServices.take($0) }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
+                case .record: method.answered(by: records.answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)

@@ -155,13 +155,7 @@ package final class LocalServices: Sendable {
         }
         table.advance(to: now)
         let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
-        guard offers.count <= ServiceOffer.limit else { throw .instanceLimit }
-        do throws(Problem) {
-            if offers != state.announced { try announcer.announce(offers) }
-        } catch {
-            // A node that has left announces nothing, but its drains go on.
-            if !state.isLeaving { throw error }
-        }
+        if offers != state.announced { try announcer.announce(offers) }
         InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
         store?.save(table)
         (state.table, state.announced, state.settings) = (table, offers, settings)

@@ -119,12 +119,6 @@ extension Problem {
         return Problem(.notFound, "unknown-instance", detail)
     }
 
-    static let instanceLimit: Problem = Problem(
-        .conflict,
-        "too-many-instances",
-        "A node can have \(ServiceOffer.limit) instances; remove some, or use another node."
-    )
-
     static let instancesNotStored: Problem = Problem(
         .serviceUnavailable,
         "instances-not-stored",

@@ -30,7 +30,7 @@ package struct ServiceSettings: Sendable {
     package init() {}
 
     /// What the node announces before the first check.
-    package var initialOffers: [ServiceOffer] {
+    private var initialOffers: [ServiceOffer] {
         let now: Int64 = WallClock.microseconds / 1_000_000
         let groups: [ServiceName: [InstanceDefinition]] = Dictionary(
             grouping: definitions,
@@ -46,8 +46,8 @@ package struct ServiceSettings: Sendable {
         }
     }
 
-    /// The value of `ServiceTag` before the first check; its length never changes.
-    package var initialTag: String? { ServiceTag.value(of: initialOffers) }
+    /// The tag before the first check; the room that it needs never changes.
+    package var initialTag: ServiceSummary? { ServiceSummary(of: initialOffers) }
 
     /// Where connections to an IP address go: the wildcard stands for the member's own address.
     ///
