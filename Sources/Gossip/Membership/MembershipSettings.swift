@@ -86,6 +86,8 @@ package struct MembershipSettings: Sendable, Equatable {
     ///
     /// Not in memberlist; see `NameOwner`.
     package var protectsNames = true
+    /// Whether a dead member is pinged over a stream before it gets gossip; see `Strangers`.
+    package var checksDeadAddresses: Bool = false
     /// Whether alive messages with incompatible versions are ignored (protocol §7).
     ///
     /// Not in memberlist.

@@ -60,6 +60,7 @@ extension Participant {
         }
         for slot in receivers {
             let receiver = table[slot]
+            if checkAddress(of: receiver, at: now) { continue }
             let space = packetSpace(checksum: takesChecksums(receiver)) - Compound.headerBytes
             guard let packet = gossipPacket(budget: space) else { return }
             sendPlain(packet, to: receiver)
@@ -114,14 +115,14 @@ extension Participant {
     /// Sends a message to a member, with as many broadcasts as still fit into the packet.
     mutating func send(_ message: [UInt8], to member: Member) {
         let checksum = takesChecksums(member)
-        let payload = withBroadcasts(message, checksum: checksum)
+        let payload = withBroadcasts(message, for: member.name, checksum: checksum)
         outputs.append(.sendPacket(payload: payload, to: member.endpoint, checksum: checksum))
     }
 
     /// Sends a message to an endpoint, which may be that of the member called `name`.
     mutating func send(_ message: [UInt8], to endpoint: Endpoint, of name: MemberName) {
         let checksum = table[name].map { $0.endpoint == endpoint && takesChecksums($0) } ?? false
-        let payload = withBroadcasts(message, checksum: checksum)
+        let payload = withBroadcasts(message, for: name, checksum: checksum)
         outputs.append(.sendPacket(payload: payload, to: endpoint, checksum: checksum))
     }
 
@@ -144,8 +145,12 @@ extension Participant {
         packetSpace(checksum: true) - Compound.headerBytes - Compound.partOverheadBytes
     }
 
-    private mutating func withBroadcasts(_ message: [UInt8], checksum: Bool) -> [UInt8] {
-        guard hasBroadcasts else { return message }
+    private mutating func withBroadcasts(
+        _ message: [UInt8],
+        for receiver: MemberName,
+        checksum: Bool
+    ) -> [UInt8] {
+        guard hasBroadcasts, !strangers.contains(receiver) else { return message }
         let space =
             packetSpace(checksum: checksum) - Compound.headerBytes - Compound.partOverheadBytes
             - message.count
@@ -174,7 +179,7 @@ extension Participant {
             var slots = Array(table.members.indices)
             slots.shuffle(using: &random)
             for slot in slots {
-                guard slot != MemberTable.localSlot, accepts(table, slot) else { continue }
+                guard isEligible(slot), accepts(table, slot) else { continue }
                 picked.append(slot)
                 if picked.count == wanted { break }
             }
@@ -182,13 +187,19 @@ extension Participant {
         }
         for _ in 0..<(3 * table.count) {
             let slot = random.index(below: table.count)
-            guard slot != MemberTable.localSlot, !picked.contains(slot), accepts(table, slot) else {
+            guard isEligible(slot), !picked.contains(slot), accepts(table, slot) else {
                 continue
             }
             picked.append(slot)
             if picked.count == wanted { break }
         }
         return picked
+    }
+
+    /// Whether the slot has another member, whose address is not known to be a stranger's.
+    private func isEligible(_ slot: Int) -> Bool {
+        slot != MemberTable.localSlot
+            && (strangers.isEmpty || !strangers.contains(table[slot].name))
     }
 }
 

@@ -62,11 +62,9 @@ extension Participant {
 extension Participant {
     /// Asks over a stream whether a member called `name` lives at `endpoint` (protocol §6.4).
     mutating func pingOverStream(_ name: MemberName, at endpoint: Endpoint) -> StreamID {
-        let stream = nextStream()
         let ping = makePing(of: name)
         let timeout = max(settings.probeTimeout, settings.probeInterval)
-        outputs.append(.openStream(stream, to: endpoint, .ping(ping, timeout: timeout)))
-        return stream
+        return openStream(for: ping, to: endpoint, timeout: timeout)
     }
 }
 

@@ -22,6 +22,7 @@ extension Participant {
         for stream: StreamID,
         at now: Instant
     ) -> [Output] {
+        strangers.answered(ack.sequenceNumber)
         if record?.number == ack.sequenceNumber { noteStream(stream, .answered) }
         if let probe, ack.sequenceNumber == probe.sequenceNumber,
             case .awaitingRelays(var awaited) = probe.stage, awaited.stream == stream
@@ -48,6 +49,7 @@ extension Participant {
         _ fault: StreamFault,
         at now: Instant
     ) -> [Output] {
+        strangers.failed(stream, fault)
         noteStream(stream, .failed(fault))
         _ = relays.endStream(stream, fault)
         continueCheck(dialling: stream, fault, at: now)
@@ -106,6 +108,7 @@ extension Participant {
         }
         for name in gone {
             self.awaited.remove(name)
+            strangers.remove(name)
             accusationsRepeated.remove(name)
             outputs.append(.report(.reaped(name)))
         }
@@ -175,20 +178,16 @@ extension Participant {
         if !settings.disableTcpPings, !settings.disableTcpPingsForNode.contains(target.name),
             target.versions.protocolMax >= 3, probe.expiresAt > now
         {
-            let stream = nextStream()
-            awaited.stream = stream
             let ping = Ping(
                 sequenceNumber: probe.sequenceNumber,
                 node: target.name,
                 source: local.endpoint,
                 sourceNode: name
             )
-            outputs.append(
-                .openStream(
-                    stream,
-                    to: target.endpoint,
-                    .ping(ping, timeout: probe.expiresAt - now)
-                )
+            awaited.stream = openStream(
+                for: ping,
+                to: target.endpoint,
+                timeout: probe.expiresAt - now
             )
         }
         self.probe?.stage = .awaitingRelays(awaited)
@@ -199,6 +198,7 @@ extension Participant {
     /// (protocol §11.3).
     mutating func receiveProbeAck(_ ack: Ack, at now: Instant) {
         guard let probe else { return }
+        strangers.remove(probe.target.name)
         var credit = -1
         var answer: PingAnswer?
         switch probe.stage {

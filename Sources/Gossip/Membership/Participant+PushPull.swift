@@ -11,6 +11,12 @@ extension Participant {
         return drain()
     }
 
+    /// Starts a push/pull with a member, ahead of the periodic ones.
+    package mutating func exchangeTables(with endpoint: Endpoint) -> [Output] {
+        outputs.append(.openStream(nextStream(), to: endpoint, .pushPull(join: false)))
+        return drain()
+    }
+
     /// This node's table for a push/pull; the driver adds the application's state.
     ///
     /// It leaves out this node's own entry after a leave without a goodbye, which it would tell.

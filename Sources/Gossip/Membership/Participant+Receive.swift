@@ -110,6 +110,7 @@ extension Participant {
     /// Handles an ack by its sequence number alone; the sender is not verified (protocol §5.8).
     private mutating func receive(_ ack: Ack, from source: Endpoint, at now: Instant) {
         if record != nil { noteAnswer(.ack, ack.sequenceNumber, from: source) }
+        strangers.answered(ack.sequenceNumber)
         if passOn(ack) { return }
         if probe?.sequenceNumber == ack.sequenceNumber {
             receiveProbeAck(ack, at: now)

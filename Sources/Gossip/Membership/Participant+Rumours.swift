@@ -107,6 +107,7 @@ extension Participant {
         suspicions.drop(name)
         if !accusationsRepeated.isEmpty { accusationsRepeated.remove(name) }
         claims.remove(name)
+        strangers.remove(name)
         statistics.aliveAccepted += 1
         enqueueBroadcast(news)
         // A message without all version bytes keeps the versions that are known.

@@ -49,6 +49,7 @@ package struct Participant: Sendable {
     /// How many members the application has refused, by reason.
     package internal(set) var refusedMembers = ReasonCounts()
     var lostMembers = LostMembers()
+    var strangers: Strangers = Strangers()
     var nextReconnect: Instant?
     /// The pause after the next question to lost members.
     var reconnectPause: Duration

@@ -94,7 +94,8 @@ extension MemberCause {
                     + "come from \(source)"
             }
             return "\(place.address) accepts connections, but closes them or answers wrongly; "
-                + "that may be a forwarder without its program, another label, or another program"
+                + "either a forwarder has lost its program, or the label differs, or another "
+                + "program answers"
         case .selfImpaired: return "this node itself was paused, so it may be wrong"
         case .reportedByOthers:
             let witnesses = observations.witnesses

@@ -21,13 +21,14 @@ struct MemberWatch: Sendable {
     private let history: MemberHistory
     private let links: [String: LinkRecord]
     private let probeTimeout: Duration
+    private let acceptedAt: Instant?
     /// The time of day, in milliseconds since 1970.
     private let now: Int64
     /// The same moment on the clock of `links`.
     private let instant: Instant
 
     init(history: MemberHistory, _ report: NodeReport, at now: Int64) {
-        (self.history, self.now) = (history, now)
+        (self.history, self.now, acceptedAt) = (history, now, report.acceptedAt)
         (links, probeTimeout, instant) = (report.links, report.probeTimeout, MonotonicClock.now)
     }
 
@@ -37,7 +38,9 @@ struct MemberWatch: Sendable {
         let claims = self.claims
         return roster.snapshot.members.compactMap { member in
             guard member.state != .left else { return nil }
-            if let claimedAt = claims[member.name], member.state == .alive {
+            if let claimedAt = claims[member.name], member.state == .alive,
+                !isSettled(claimedAt, member.name, isLocal: roster.snapshot.isLocal(member))
+            {
                 return claimed(member, observations[member.name] ?? [], since: claimedAt)
             }
             guard !roster.snapshot.isLocal(member) else { return nil }
@@ -57,6 +60,14 @@ struct MemberWatch: Sendable {
             history.page(filter).entries.map { ($0.member, $0.at) },
             uniquingKeysWith: { first, _ in first }
         )
+    }
+
+    /// Whether the name was given anew after the claim, as to a node that has moved.
+    private func isSettled(_ claimedAt: Int64, _ name: String, isLocal: Bool) -> Bool {
+        if isLocal { return acceptedAt.map { time($0) >= claimedAt } ?? false }
+        return history.latest(of: name, limit: 5)
+            .prefix { $0.type != HistoryType.nameConflict.rawValue }
+            .contains { $0.type == HistoryType.memberJoin.rawValue }
     }
 
     private func claimed(

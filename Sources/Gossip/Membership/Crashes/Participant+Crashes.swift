@@ -64,16 +64,13 @@ extension Participant {
 
     /// Pings a member over a stream, for as long as a packet may take.
     mutating func dial(_ member: Member, _ number: SequenceNumber) -> StreamID {
-        let stream = nextStream()
         let ping = Ping(
             sequenceNumber: number,
             node: member.name,
             source: local.endpoint,
             sourceNode: name
         )
-        let purpose = StreamPurpose.ping(ping, timeout: settings.probeTimeout)
-        outputs.append(.openStream(stream, to: member.endpoint, purpose))
-        return stream
+        return openStream(for: ping, to: member.endpoint, timeout: settings.probeTimeout)
     }
 
     /// Goes on with the check that has opened this stream, if one has.
@@ -125,6 +122,7 @@ extension Participant {
         let asked = check.witnesses.map(\.helper.name) + [check.target.name]
         var others = table.members.dropFirst().filter { member in
             (member.state == .alive || member.state == .suspect) && !asked.contains(member.name)
+                && !strangers.contains(member.name)
         }
         others.shuffle(using: &random)
         // Members at this node's address share its firewall, so others come first.

@@ -8,7 +8,7 @@ import Wire
 /// Finds out whether a member has accepted this node's join (protocol §13.1).
 ///
 /// A member answers a join before it merges, and tells no refusal. So this type looks at the
-/// member's table afterwards, with a push/pull that has no members and changes nothing there.
+/// member's table afterwards.
 final class JoinConfirmations {
     /// The result of the looks.
     enum Outcome {
@@ -27,13 +27,10 @@ final class JoinConfirmations {
         let members: Set<MemberName>
         let completion: (Outcome) -> Void
         var pauses: ArraySlice<Duration> = JoinConfirmations.pauses[...]
-        var look: OutboundStream?
     }
 
     /// The time before each further look: a busy member may merge late.
     private static let pauses: [Duration] = [20, 100, 400, 1_500].map { .milliseconds($0) }
-    /// The longest time for one look, during which the join waits.
-    private static let timeout: Duration = .seconds(2)
 
     private unowned let node: NodeLoop
     private var confirmations: [StreamID: Confirmation] = [:]
@@ -82,32 +79,14 @@ final class JoinConfirmations {
 
     private func look(_ stream: StreamID) {
         guard let address = confirmations[stream]?.address else { return }
-        let request: StreamFrame = .pushPull(PushPull(join: false, nodes: []))
-        do throws(Errno) {
-            let look = try OutboundStream(
-                on: node.loop,
-                to: address,
-                request: node.framing.streamEncoder.request(request),
-                until: .answered(node.framing.streamDecoder(.dialer, limits: node.streamLimits))
-            ) { [weak self] result in
-                self?.lookEnded(stream, result)
-            }
-            node.counters[.streamsDialled] += 1
-            confirmations[stream]?.look = look
-            look.start(deadline: node.loop.now + Self.timeout)
-        } catch {
-            finish(stream, .notKnown)
-        }
+        node.tables.read(at: address) { [weak self] in self?.lookEnded(stream, $0) }
     }
 
-    private func lookEnded(_ stream: StreamID, _ result: Result<StreamFrame?, StreamFailure>) {
+    private func lookEnded(_ stream: StreamID, _ table: PushPull?) {
         guard let members = confirmations[stream]?.members else { return }
-        if let look = confirmations[stream]?.look.take() {
-            node.outbound.countMessages(of: look, .pushPull(join: false), result)
+        guard let table, table.nodes.contains(where: { members.contains($0.name) }) else {
+            return finish(stream, .notKnown)
         }
-        guard case .success(.pushPull(let table)) = result,
-            table.nodes.contains(where: { members.contains($0.name) })
-        else { return finish(stream, .notKnown) }
         guard !listsThisNode(table) else { return finish(stream, .accepted) }
         guard let pause = confirmations[stream]?.pauses.popFirst() else {
             return finish(stream, .refused)
@@ -117,7 +96,6 @@ final class JoinConfirmations {
 
     private func finish(_ stream: StreamID, _ outcome: Outcome) {
         guard let confirmation = confirmations.removeValue(forKey: stream) else { return }
-        confirmation.look?.abandon(.stopped)
         confirmation.completion(outcome)
     }
 

@@ -44,6 +44,8 @@ final class NodeLoop {
     private(set) lazy var exchange = StateExchange(self)
     private(set) lazy var joins = Joins(self, resolver: resolver)
     private(set) lazy var confirmations: JoinConfirmations = JoinConfirmations(self)
+    private(set) lazy var acceptance: AddressAcceptance = AddressAcceptance(self)
+    private(set) lazy var tables: TableReader = TableReader(self)
     private(set) lazy var relay: BroadcastRelay = BroadcastRelay(self)
     private(set) lazy var notificationOrder: NotificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
@@ -95,6 +97,8 @@ final class NodeLoop {
         membership.bindPort = sockets.packets.address.port
         framing = Framing(settings, keyring, protocolVersion: membership.protocolVersion)
         membership.reportsProbes = true
+        // A label or a key keeps other clusters out already.
+        membership.checksDeadAddresses = settings.label.isEmpty && keyring.isEmpty
         membership.reportsEvidence = delegate != nil
         if settings.speaksSerf { membership.leastRetransmitDigits = 3 }
         membership.packetOverhead = framing.packetEncoder.overhead
@@ -142,6 +146,7 @@ final class NodeLoop {
         outbound.shutDown()
         tester.shutDown()
         confirmations.shutDown()
+        tables.shutDown()
         inbound.shutDown()
         sender.local.shutDown()
         sender.batches.shutDown()

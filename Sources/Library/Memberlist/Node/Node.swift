@@ -274,13 +274,19 @@ extension Node {
         package internal(set) var isDialling = false
         /// Whether a member has refused the node in the last attempt to join.
         package internal(set) var isRefused: Bool = false
+        /// The other address at which members still list the name of this joining node.
+        package internal(set) var listedElsewhere: String?
         /// The Alertmanagers that wait for this node before they notify, because of its name.
         package internal(set) var delayedAlertmanagers: Int = 0
 
         /// Whether the node is not leaving, and has joined if it was to join.
         ///
-        /// The first node of a cluster is ready too, without another one to join.
-        public var isReady: Bool { !isLeaving && (hasJoined || isFirst || !wantsToJoin) }
+        /// The first node of a cluster is ready too, without another one to join. With
+        /// ``NodeSettings/confirmsJoins``, a joining node is not ready while members list its name
+        /// at another address.
+        public var isReady: Bool {
+            !isLeaving && listedElsewhere == nil && (hasJoined || isFirst || !wantsToJoin)
+        }
     }
 }
 

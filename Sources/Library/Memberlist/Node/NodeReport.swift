@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Counting
-import Determinism
+package import Determinism
 package import LinkDiagnosis
 import Membership
 import Reactor
@@ -49,6 +49,8 @@ public struct NodeReport: Sendable {
     /// The reason for each `ip:port` of the join list that has never answered.
     package var unansweredJoins: [String: String] = [:]
     package var mismatchedHosts: [MismatchedHost] = []
+    /// When the members gave the name to this node, after they had listed it elsewhere.
+    package var acceptedAt: Instant?
 }
 
 extension NodeLoop {
@@ -70,7 +72,8 @@ extension NodeLoop {
             links: links.current,
             probeTimeout: participant.settings.probeTimeout,
             unansweredJoins: joins.unanswered,
-            mismatchedHosts: evidence.mismatched.current(at: loop.now, zones)
+            mismatchedHosts: evidence.mismatched.current(at: loop.now, zones),
+            acceptedAt: acceptance.acceptedAt
         )
     }
 

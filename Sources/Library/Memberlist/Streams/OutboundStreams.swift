@@ -131,6 +131,7 @@ final class OutboundStreams {
         if node.exchange.isOwn(remote) {
             node.joins.noteOwnAnswer(on: id)
         } else if remote.join {
+            node.acceptance.check(remote, from: exchange.peer)
             node.joins.markJoined()
             node.serf.announceJoin()
         }

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Membership
+import Reactor
+import Wire
+
+/// Reads the tables of members, with a push/pull that has no members and changes nothing there.
+final class TableReader {
+    /// The longest time for one table, during which a join waits.
+    private static let timeout: Duration = .seconds(2)
+
+    private unowned let node: NodeLoop
+    private var streams: [UInt64: OutboundStream] = [:]
+    private var lastNumber: UInt64 = 0
+
+    init(_ node: NodeLoop) { self.node = node }
+
+    /// Calls `completion` once, with `nil` if no table comes; not at all after `shutDown()`.
+    func read(at address: SocketAddress?, _ completion: @escaping (PushPull?) -> Void) {
+        guard let address else { return completion(nil) }
+        let request: StreamFrame = .pushPull(PushPull(join: false, nodes: []))
+        lastNumber += 1
+        let number: UInt64 = lastNumber
+        do throws(Errno) {
+            let stream: OutboundStream = try OutboundStream(
+                on: node.loop,
+                to: address,
+                request: node.framing.streamEncoder.request(request),
+                until: .answered(node.framing.streamDecoder(.dialer, limits: node.streamLimits))
+            ) { [weak self] result in
+                guard let self, let ended = streams.removeValue(forKey: number) else { return }
+                node.outbound.countMessages(of: ended, .pushPull(join: false), result)
+                guard case .success(.pushPull(let table)) = result else { return completion(nil) }
+                completion(table)
+            }
+            node.counters[.streamsDialled] += 1
+            streams[number] = stream
+            stream.start(deadline: node.loop.now + Self.timeout)
+        } catch {
+            completion(nil)
+        }
+    }
+
+    func shutDown() {
+        for number in Array(streams.keys) { streams.removeValue(forKey: number)?.abandon(.stopped) }
+    }
+}
