@@ -80,7 +80,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "Inspection",
             dependencies: [
                 "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-                "TextForms", "MemberAddresses", "Findings",
+                "TextForms", "MemberAddresses", "Findings", "JSONText", "ServiceRouting",
             ]
         ),
     ],

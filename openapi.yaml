@@ -3350,7 +3350,8 @@ paths:
       description: >-
         200 if the node listens, is not leaving, has found its cluster (`complete` in `/members`),
         and can store messages if it has a data directory. The first node of a cluster is ready
-        alone if its join list leads to no other node. Needs no token.
+        alone if its join list leads to no other node. A joining node is not ready while members
+        list its name at another address. Needs no token.
       tags: [node]
       security: []
       responses:
@@ -5079,6 +5080,11 @@ components:
           type: array
           description: 'The members, if the problem lies between two, or concerns a group.'
           items: { type: string }
+        subject:
+          type: string
+          description: >-
+            The service, consumer, topic, recipient, ring or ring instance that the finding is
+            about.
         since: { type: string, format: date-time, description: 'When it began, if known.' }
         summary: { type: string, description: 'What is wrong, in a sentence.' }
         advice: { type: string, description: 'What to do, in a sentence.' }

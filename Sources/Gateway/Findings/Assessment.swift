@@ -4,6 +4,9 @@ package import GatewayAPI
 
 /// Applies the rules to the facts; the findings of every command pass through here.
 package struct Assessment: Sendable {
+    /// Findings about services; members can announce any number of names.
+    private static let serviceLimit: Int = 50
+
     /// The most severe first, without those that another finding explains.
     package private(set) var findings: [FindingBody]
     /// What could not be judged, a sentence each.
@@ -12,28 +15,59 @@ package struct Assessment: Sendable {
     package var verdict: Verdict { Verdict(findings, unchecked: unchecked) }
 
     package init(_ facts: ClusterFacts) {
-        (findings, unchecked) = (facts.measured, facts.gaps)
-        if let members = value(of: facts.members) {
-            let rules: MemberRules = MemberRules(members: members)
-            // A node explains each absence with its own links.
-            if facts.viewpoint == .outside { findings += rules.absences(beside: facts.measured) }
-            if let joins = value(of: facts.unansweredJoins) { unchecked += rules.gaps(in: joins) }
-            if let returns = value(of: facts.refusedReturns) {
-                let judged: (findings: [FindingBody], unchecked: [String]) = rules.judge(returns)
-                findings += judged.findings
-                unchecked += judged.unchecked
-            }
+        (findings, unchecked) = (facts.measured, [])
+        var nodes: [FindingBody] = facts.reported
+        if let node = value(of: facts.node) {
+            nodes = node.findings + nodes
+            unchecked += NodeRules.unchecked(node)
         }
+        unchecked += facts.gaps
+        if let members = value(of: facts.members) { judge(members, in: facts) }
+        if let views = value(of: facts.views) { findings += ViewRules(views: views).findings }
+        var applications: [FindingBody] = []
         if let services = value(of: facts.services) {
-            let starved: [String] = findings.filter(\.disablesChecks).compactMap(\.member)
-            findings += ServiceRules(services: services, starved: Set(starved)).findings
+            let starved: [String] = (findings + nodes).filter(\.disablesChecks).compactMap(\.member)
+            applications += Self.judge(services, starved: Set(starved))
         }
         if let rings = value(of: facts.rings) {
             let partitions: PartitionRules = PartitionRules(rings)
-            findings += RingRules(instances: rings.instances).findings + partitions.findings
+            applications += RingRules(instances: rings.instances).findings + partitions.findings
             unchecked += partitions.unchecked
         }
-        findings = findings.withoutEffects.bySeverity
+        let causes: PresentCauses = PresentCauses(findings + nodes + applications)
+        findings = causes.withoutEffects(findings) + causes.withoutEffects(nodes).summarised
+        findings = (findings + causes.withoutEffects(applications)).bySeverity
+    }
+
+    /// Applies the rules that need the list of members.
+    private mutating func judge(_ members: [MemberFacts], in facts: ClusterFacts) {
+        if let routes = value(of: facts.routes) {
+            let alive: Set<String> = Set(members.filter { $0.state == .alive }.map(\.name))
+            let rules: RouteRules = RouteRules(facts: routes, alive: alive)
+            findings.removeAll(where: rules.isRefuted)
+            findings += rules.findings(beside: findings)
+        }
+        let rules: MemberRules = MemberRules(members: members)
+        // A node explains each absence with its own links.
+        if facts.viewpoint == .outside { findings += rules.absences(beside: findings) }
+        if let joins = value(of: facts.unansweredJoins) { unchecked += rules.gaps(in: joins) }
+        if let returns = value(of: facts.refusedReturns) {
+            let judged: (findings: [FindingBody], unchecked: [String]) = rules.judge(returns)
+            findings += judged.findings
+            unchecked += judged.unchecked
+        }
+    }
+
+    /// Judges each service, and makes it the subject of its findings.
+    private static func judge(_ services: [ServiceFacts], starved: Set<String>) -> [FindingBody] {
+        var findings: [FindingBody] = []
+        for service in services {
+            for var finding in ServiceRules(services: [service], starved: starved).findings {
+                finding.subject = service.name
+                findings.append(finding)
+            }
+        }
+        return Array(findings.bySeverity.prefix(serviceLimit))
     }
 
     /// Returns a part that is known, and notes one that is missing.
@@ -47,16 +81,51 @@ package struct Assessment: Sendable {
     }
 }
 
-extension [FindingBody] {
-    /// Leaves out what only follows from another finding about the same member.
-    fileprivate var withoutEffects: [FindingBody] {
-        var causes: [String?: Set<FindingCode.Cause>] = [:]
-        for finding in self {
+/// The findings of one assessment, as causes of others.
+private struct PresentCauses {
+    private var byMember: [String?: Set<FindingCode.Cause>] = [:]
+    private var anywhere: Set<FindingCode.Cause> = []
+
+    init(_ findings: [FindingBody]) {
+        for finding in findings {
             guard let kind = finding.kind else { continue }
-            causes[finding.member, default: []].insert(.finding(kind))
-            if finding.isError { causes[finding.member, default: []].insert(.error(kind)) }
+            anywhere.insert(.atAnyMember(kind))
+            byMember[finding.member, default: []].insert(.finding(kind))
+            if finding.isError { byMember[finding.member, default: []].insert(.error(kind)) }
         }
-        return filter { causes[$0.member, default: []].isDisjoint(with: $0.kind?.row.causes ?? []) }
+    }
+
+    /// Leaves out what only follows from another finding.
+    func withoutEffects(_ findings: [FindingBody]) -> [FindingBody] {
+        findings.filter { finding in
+            let causes: [FindingCode.Cause] = finding.kind?.row.causes ?? []
+            return anywhere.isDisjoint(with: causes)
+                && byMember[finding.member, default: []].isDisjoint(with: causes)
+        }
+    }
+}
+
+extension [FindingBody] {
+    /// Members with the same finding that get one each.
+    private static let shownOfOneKind: Int = 5
+
+    /// Makes one finding of those that many members have.
+    fileprivate var summarised: [FindingBody] {
+        // By severity too, or one member's note would stand for the warnings of the others.
+        var kinds: [[String]: [FindingBody]] = Dictionary(grouping: self) {
+            [$0.code, $0.severity]
+        }
+        return flatMap { first -> [FindingBody] in
+            let alike: [FindingBody] =
+                kinds.removeValue(forKey: [first.code, first.severity]) ?? []
+            let names: [String] = Set(alike.compactMap(\.member)).sorted()
+            guard names.count > Self.shownOfOneKind else { return alike }
+            var all: FindingBody = first
+            (all.member, all.subject) = (nil, nil)
+            all.summary = "\(names.count) members have the same problem. The first: \(all.summary)"
+            all.evidence = ["The members are \(names.inWords)."]
+            return [all]
+        }
     }
 
     /// The most severe first, otherwise in the same order.

@@ -12,7 +12,13 @@ package struct ClusterFacts: Sendable {
     package var unansweredJoins: Collected<[String: String]> = .notAsked
     /// The refused returns that each member has seen, by that member's name.
     package var refusedReturns: Collected<[String: RefusedReturns]> = .notAsked
-    /// The results of the rules that stay beside their measurements: links, views and nodes.
+    /// The node that is asked, with its journal.
+    package var node: Collected<NodeFacts> = .notAsked
+    package var routes: Collected<RouteFacts> = .notAsked
+    package var views: Collected<ViewFacts> = .notAsked
+    /// What other members have found out about themselves, each with its own `node`.
+    package var reported: [FindingBody] = []
+    /// The results of the rules that stay beside their measurements: links, and a survey's tables.
     package var measured: [FindingBody] = []
     /// What those rules could not judge, a sentence each.
     package var gaps: [String] = []

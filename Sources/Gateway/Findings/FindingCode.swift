@@ -2,8 +2,7 @@
 
 /// The catalogue: every kind of finding of `status`, `doctor`, `inspect` and the observer.
 ///
-/// The raw value is the code. `docs/operate/findings.md` explains the codes that are found from
-/// inside, and `docs/operate/inspect.md` those from outside.
+/// The raw value is the code; `docs/operate/findings.md` explains each.
 package enum FindingCode: String, CaseIterable, Sendable {
     // MARK: Members and links
 
@@ -101,12 +100,14 @@ extension FindingCode {
         case outside
     }
 
-    /// A finding that explains another one about the same member.
+    /// A finding that explains another one.
     enum Cause: Hashable, Sendable {
-        /// A finding of any severity.
+        /// A finding of any severity about the same member.
         case finding(FindingCode)
-        /// A finding that is an error; a warning of that code has no effects yet.
+        /// An error about the same member; a warning of that code has no effects yet.
         case error(FindingCode)
+        /// A finding about any member, whose effects the other members see.
+        case atAnyMember(FindingCode)
     }
 
     /// What the catalogue says of one code.
@@ -159,11 +160,11 @@ extension FindingCode {
         case .detour: Row(.warning)
         case .noRoute: Row(.warning, causes: [.error(.descriptorsLow)])
         case .memberSuspect: Row(.warning, from: [.outside])
-        case .memberFailed: Row(.warning, from: [.outside])
+        case .memberFailed: Row(.error, from: [.outside])
         case .linkBroken: Row(.warning, from: [.outside])
-        case .serviceDown: Row(.error)
-        case .instanceFailing: Row(.warning)
-        case .notJoined: Row(.warning)
+        case .serviceDown: Row(.error, from: [.inside, .outside])
+        case .instanceFailing: Row(.warning, from: [.inside, .outside])
+        case .notJoined: Row(.warning, causes: [.finding(.nameClaimed)])
         case .selfImpaired: Row(.warning, causes: Self.networkFaults.map(Cause.finding))
         case .addressLost: Row(.error)
         case .nameDelaysAlerts: Row(.warning)
@@ -183,7 +184,8 @@ extension FindingCode {
         case .certificateExpires: Row(.warning)
         case .packetsLost: Row(.warning)
         case .packetsDropped: Row(.warning)
-        case .foreignPackets: Row(.warning)
+        case .foreignPackets:
+            Row(.warning, causes: [.atAnyMember(.otherKey), .atAnyMember(.otherLabel)])
         case .split: Row(.error, from: [.outside])
         case .viewsDiffer: Row(.warning, from: [.inside, .outside])
         case .partialView: Row(.warning)

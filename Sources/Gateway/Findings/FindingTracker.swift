@@ -41,13 +41,7 @@ package struct FindingTracker: Sendable {
 
 extension FindingBody {
     /// What stays the same while a finding lasts.
-    ///
-    /// Only the summary names a service or a ring. Its numbers change, and the units behind them.
     fileprivate var identity: String {
-        if let subject = member ?? members?.first { return "\(code) \(severity) \(subject)" }
-        let words: [Substring] = summary.split(separator: " ")
-        let lasting: [Substring] = zip([""] + words, words)
-            .filter { Int($0.0) == nil && Int($0.1) == nil }.map(\.1)
-        return "\(code) \(severity) \(lasting.joined(separator: " "))"
+        [code, severity, member ?? members?.first ?? "", subject ?? ""].joined(separator: "\0")
     }
 }

@@ -40,6 +40,7 @@ struct PartitionRules: Sendable {
         FindingBody(
             .partitionsUnavailable,
             as: .warning,
+            about: ring,
             "The ring \(ring) has no active partition, so it takes no writes.",
             advice:
                 "If the ring is in use, start the owners of its partitions, and read their logs."
@@ -50,6 +51,7 @@ struct PartitionRules: Sendable {
         let count: String = counted(unowned.count, "active partition has", "active partitions have")
         return FindingBody(
             .partitionsUnavailable,
+            about: ring,
             "In the ring \(ring), \(count) no healthy owner to read from.",
             advice: "Start an owner of each of these partitions.",
             evidence: unowned.sorted { $0.id < $1.id }.prefix(20).map {

@@ -24,6 +24,7 @@ struct RingRules: Sendable {
         firstFindings(of: instances.filter { $0.heartbeat.isStale && !$0.mayRun }) { instance in
             FindingBody(
                 .instanceLost,
+                about: instance.subject,
                 "\(instance.staleness), and no living member has its name or address.",
                 advice: "Start it again, or forget it on the program's ring page. Until then it "
                     + "counts as unhealthy.",
@@ -40,6 +41,7 @@ struct RingRules: Sendable {
             FindingBody(
                 .heartbeatOld,
                 of: $0.livingMember,
+                about: $0.subject,
                 "\($0.staleness).",
                 advice: "Check the load and the clock of the instance. If the program has "
                     + "another heartbeat timeout, pass that to pingctl inspect.",
@@ -62,6 +64,7 @@ struct RingRules: Sendable {
                 .instancesNotActive,
                 // The replication factor is not on the wire, so the quorum is not known.
                 as: healthy * 2 > all.count ? .warning : .error,
+                about: ring,
                 "In the ring \(ring), \(counted(idle.count, "instance is", "instances are")) not "
                     + "ACTIVE; \(healthy) of \(all.count) can take writes.",
                 advice: "If no start or stop is under way, read the logs of these instances, and "
@@ -83,6 +86,7 @@ struct RingRules: Sendable {
         firstFindings(of: rings { Self.runsElsewhere($0) == true }) { ring, found in
             FindingBody(
                 .foreignInstances,
+                about: ring,
                 "The ring \(ring) has \(counted(found.count, "instance", "instances")) with a "
                     + "fresh heartbeat and no member, probably of another cluster.",
                 advice: "Give each cluster a label of its own (-memberlist.cluster-label), then "
@@ -96,11 +100,12 @@ struct RingRules: Sendable {
         firstFindings(of: instances.filter { Self.runsElsewhere($0) == false }) { instance in
             FindingBody(
                 .instanceWithoutMember,
+                about: instance.subject,
                 "\(instance.staleness), and no member has its name or address; it has probably "
                     + "stopped.",
                 advice: "Check whether it runs. If it has stopped, start it again; if it runs, "
                     + "check which cluster it has joined.",
-                evidence: [instance.holding, "No heartbeat came between two looks."]
+                evidence: [instance.holding, "No heartbeat came between two polls."]
             )
         }
     }
@@ -110,6 +115,7 @@ extension RingFacts.Instance {
     fileprivate var livingMember: String? {
         if case .living(let name) = member { name } else { nil }
     }
+    fileprivate var subject: String { "\(ring)/\(id)" }
     fileprivate var mayRun: Bool { livingMember != nil || member == .unknown }
 
     fileprivate var staleness: String {

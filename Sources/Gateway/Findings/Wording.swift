@@ -9,6 +9,7 @@ extension FindingBody {
         _ code: FindingCode,
         as severity: Severity? = nil,
         of member: String? = nil,
+        about subject: String? = nil,
         since: Int64? = nil,
         _ summary: String,
         advice: String,
@@ -23,6 +24,7 @@ extension FindingBody {
             advice: advice,
             evidence: evidence
         )
+        self.subject = subject
     }
 
     /// The entry of the catalogue; `nil` for a code of a later release.

@@ -71,6 +71,8 @@ package struct FindingBody: APIBody {
     package var member: String?
     /// The two members of a link, or those of a group, if the fault lies between members.
     package var members: [String]?
+    /// The service, consumer, topic, recipient, ring or ring instance that the finding is about.
+    package var subject: String?
     /// When it began, if that is known: RFC 3339 with milliseconds, UTC.
     package var since: String?
     /// What is wrong, a sentence.

@@ -55,6 +55,8 @@ package struct GatewaySettings: Sendable {
     package var limits = GatewayLimits()
     /// How long members that died or left are shown.
     package var retention = Retention()
+    /// The time between two examinations of the node, whose findings go to the history.
+    package var examinationInterval: Duration = .seconds(30)
     /// Announce the address of the API in the node's metadata, if other machines can reach it.
     package var announces = false
     /// Announce there that the node has lanes.

@@ -87,4 +87,60 @@ import Testing
         facts.services = service(["b": .left])
         #expect(Assessment(facts).verdict == .well)
     }
+
+    @Test func `a dead member is an error from outside too`() {
+        var facts = ClusterFacts(from: .outside)
+        facts.members = .known([MemberFacts("a", at: "10.0.0.1:1", .dead, since: 0)])
+        #expect(Assessment(facts).findings.map(\.isError) == [true])
+    }
+
+    @Test func `unreadable packets are hidden by their sender's finding, and a note when over`() {
+        var (facts, node) = (ClusterFacts(from: .inside), NodeFacts(name: "a"))
+        node.counts.drops = ["packet-no-key-fits": 10]
+        facts.node = .known(node)
+        #expect(found(facts) == ["foreign-packets a"] && Assessment(facts).verdict == .wrong)
+        facts.measured = [finding(.otherKey, "b")]
+        #expect(found(facts) == ["other-key b"])
+        node.latest = NodeFacts.Counts()
+        #expect(node.findings.map(\.isNote) == [true])
+    }
+
+    @Test func `a lane's route refutes a guess about a living member, but not a test`() {
+        func judge(
+            _ code: FindingCode,
+            _ route: RouteFacts.Route,
+            _ state: MemberFacts.State = .alive,
+            tested: Bool = false
+        ) -> [String] {
+            var facts = ClusterFacts(from: .inside)
+            facts.members = .known([MemberFacts("b", at: "10.0.0.1:1", state, since: 0)])
+            facts.routes = .known(RouteFacts(of: "a", ["b": route], linksAreTested: tested))
+            facts.measured = [finding(code, "b")]
+            return found(facts)
+        }
+        #expect(judge(.unreachable, .detour("c")) == ["detour a"])
+        #expect(judge(.lossyLink, .detour("c")) == ["detour a"])
+        #expect(judge(.messagesStuck, .unreachable) == ["no-route a"])
+        #expect(judge(.messagesStuck, .detour("c")) == ["messages-stuck b", "detour a"])
+        #expect(judge(.unreachable, .unreachable) == ["unreachable b"])
+        #expect(judge(.unreachable, .detour("c"), .dead) == ["unreachable b"])
+        #expect(judge(.lossyLink, .detour("c"), tested: true) == ["lossy-link b", "detour a"])
+    }
+
+    @Test func `six consumers of one member are not six members`() {
+        var facts = ClusterFacts(from: .inside)
+        facts.reported = (1...6).map { _ in finding(.consumerBehind, "a") }
+        #expect(found(facts).count == 6)
+        facts.reported = (1...6).map { finding(.consumerBehind, "m\($0)") }
+        #expect(found(facts) == ["consumer-behind -"])
+    }
+
+    @Test func `the finding about a service stays the same when it fails at a further member`() {
+        var (facts, tracker) = (ClusterFacts(from: .inside), FindingTracker())
+        facts.services = service(["a": .failing, "c": .healthy])
+        let begun = tracker.update(Assessment(facts).findings, knowsMembers: true)
+        #expect(begun.map(\.finding.subject) == ["api"])
+        facts.services = service(["a": .failing, "b": .failing, "c": .healthy])
+        #expect(tracker.update(Assessment(facts).findings, knowsMembers: true) == [])
+    }
 }

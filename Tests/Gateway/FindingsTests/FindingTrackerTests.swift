@@ -7,14 +7,14 @@ import Testing
 
 /// When findings begin and end.
 @Suite(.scoped) struct FindingTrackerTests {
-    private func lost(_ summary: String) -> FindingBody {
-        FindingBody(.instanceLost, summary, advice: "")
+    private func lost(_ subject: String, _ summary: String = "") -> FindingBody {
+        FindingBody(.instanceLost, about: subject, summary, advice: "")
     }
 
-    @Test func `a finding stays the same while its numbers change`() {
+    @Test func `a finding stays the same while its words change`() {
         var tracker = FindingTracker()
-        #expect(tracker.update([lost("i1 is 90 s old.")], knowsMembers: true).count == 1)
-        let later = [lost("i1 is 2 min old."), lost("i2 is 2 min old.")]
+        #expect(tracker.update([lost("i1", "ACTIVE")], knowsMembers: true).count == 1)
+        let later = [lost("i1", "LEAVING"), lost("i2", "LEAVING")]
         #expect(tracker.update(later, knowsMembers: true).map(\.finding) == [later[1]])
     }
 

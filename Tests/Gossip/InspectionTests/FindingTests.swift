@@ -321,9 +321,34 @@ import Wire
         #expect(looks.found == ["link-broken: m2 and m3 do not reach each other over UDP."])
     }
 
-    @Test func `the page has a row for each finding`() throws {
-        let file = Repository.file("docs/operate/inspect.md")
-        let page = try String(contentsOf: file, encoding: .utf8)
-        for code in FindingCode.codes(from: .outside) { #expect(page.contains("\n| `\(code)` | ")) }
+    @Test(arguments: [false, true])
+    func `services are judged by the tags of their members`(serf: Bool) throws {
+        func member(_ host: UInt32, _ tag: String, _ state: MemberState = .alive) -> PushNodeState {
+            var entry = Answer.entry(host, state)
+            let packed: [UInt8] = [0xFF, 0x81, 0xA9] + Array("pingd.svc".utf8) + [0xAE]
+            entry.metadata =
+                serf ? packed + Array(tag.utf8) : Array(#"{"a":[1],"pingd.svc":"\#(tag)"}"#.utf8)
+            return entry
+        }
+        let (failing, healthy) = (member(1, "api:href3n1x0a"), "api:hfit3n1x0a")
+        var looks = Looks()
+        try looks.look(1, 2, table: [failing, member(2, healthy)])
+        #expect(looks.report.findings.map(\.code) == ["instance-failing"])
+        looks = Looks()
+        try looks.look(1, table: [failing, member(2, healthy, .dead)])
+        #expect(
+            looks.report.findings.filter(\.isError).map(\.code) == [
+                "member-failed", "service-down",
+            ]
+        )
+    }
+
+    @Test(arguments: [MemberState.suspect, .dead])
+    func `a member that is not reached is an error once it is dead`(state: MemberState) throws {
+        var looks = Looks()
+        try looks.look(1, table: all)
+        try looks.look(2, table: all[..<2] + [Answer.entry(3, state)])
+        looks.survey.record(.failure(.unreachable(.timedOut)), from: Answer.address(3))
+        #expect(looks.report.findings.map(\.isError) == [state == .dead])
     }
 }

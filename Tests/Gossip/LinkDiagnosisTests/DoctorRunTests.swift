@@ -121,4 +121,12 @@ import Testing
         run.excuse("n1")
         #expect(run.conclusion().untried == ["n2"] && run.conclusion().faults == [])
     }
+
+    @Test func `a trial that connects refutes an earlier complaint of blocked TCP`() {
+        var run = Self.run(members: 2)
+        run.add(complaint: LinkState(.tcpBlocked), of: Self.link)
+        #expect(run.conclusion().faults.map(\.cause) == [.tcpBlocked])
+        run.add(Self.trial(), of: Self.link, isSecond: false)
+        #expect(run.conclusion().faults.isEmpty)
+    }
 }

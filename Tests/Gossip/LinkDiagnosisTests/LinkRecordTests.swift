@@ -66,6 +66,8 @@ import Testing
         #expect(record.trouble(isAlive: true, at: Self.at(3)) == nil)
         record.connectionFailed(nil, isBrief: false, at: Self.at(4))
         #expect(record.trouble(isAlive: true, at: Self.at(5))?.cause == .tcpBlocked)
+        // Without a further attempt, the block is not known to last.
+        #expect(record.trouble(isAlive: true, at: Self.at(125)) == nil)
         record.connectionMade()
         #expect(record.trouble(isAlive: true, at: Self.at(6)) == nil)
     }

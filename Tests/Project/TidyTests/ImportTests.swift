@@ -53,7 +53,7 @@ import Testing
         ],
         "Inspection": [
             "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-            "TextForms", "MemberAddresses", "Findings",
+            "TextForms", "MemberAddresses", "Findings", "JSONText", "ServiceRouting",
         ],
         "YAMLText": ["CYAML"],
         "Terminal": ["CLinux", "Glibc", "TextForms", "JSONText", "FoundationEssentials"],

@@ -175,6 +175,7 @@ extension FindingBody {
             case "code": code = try json.text(atMost: 64)
             case "severity":
                 severity = (Severity(rawValue: try json.text(atMost: 16)) ?? .note).rawValue
+            case "subject": subject = try json.text(atMost: 512)
             case "summary": summary = try json.text(atMost: 512)
             case "advice": advice = try json.text(atMost: 512)
             case "evidence":

@@ -13,6 +13,7 @@ package struct DiagnosisRoutes: Sendable {
     private let foreign: ForeignViews
     private let examination: SelfExamination
     private let recorder: FindingRecorder = FindingRecorder()
+    private let interval: Duration
 
     package init(
         _ access: NodeAccess,
@@ -23,6 +24,7 @@ package struct DiagnosisRoutes: Sendable {
         counts: NamedCounts,
         _ settings: GatewaySettings
     ) {
+        interval = settings.examinationInterval
         foreign = ForeignViews(access, settings.envelope)
         examination = SelfExamination(
             access: access,
@@ -53,6 +55,6 @@ package struct DiagnosisRoutes: Sendable {
     /// Begins to sample the counters whose growth is a finding, and to record findings.
     package func start() {
         examination.recent.follow(examination.access, examination.counts)
-        recorder.follow(examination)
+        recorder.follow(examination, every: interval)
     }
 }

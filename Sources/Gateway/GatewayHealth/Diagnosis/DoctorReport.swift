@@ -107,11 +107,9 @@ struct DoctorReport: Sendable {
             probeTimeout: own.report.probeTimeout
         )
         let links: [FindingBody] = words.findings(of: conclusion.faults)
-        var facts: ClusterFacts = own.facts(links: links, nodes: comparison.findings(conclusion))
+        var facts: ClusterFacts = own.facts(links: links, areTested: true)
         facts.gaps += unchecked(conclusion)
-        facts.refusedReturns = .known(
-            comparison.witnesses.reduce(into: [:]) { $0[$1.name] = $1.view.refusedReturns }
-        )
+        comparison.add(to: &facts, conclusion)
         let assessment: Assessment = Assessment(facts)
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(

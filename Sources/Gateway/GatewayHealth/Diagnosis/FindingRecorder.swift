@@ -9,16 +9,13 @@ import Synchronization
 
 /// Writes the beginnings and ends of findings to the history, for a node and for an observer.
 final class FindingRecorder: Sendable {
-    /// The time between two examinations of a node.
-    private static let interval: Duration = .seconds(30)
-
     private let tracker: Mutex<FindingTracker> = Mutex(FindingTracker())
 
     /// Examines a node again and again, until it has stopped; that asks no other member.
-    func follow(_ examination: SelfExamination) {
+    func follow(_ examination: SelfExamination, every interval: Duration) {
         Task { [weak self] in
             while true {
-                try await Task.sleep(for: Self.interval)
+                try await Task.sleep(for: interval)
                 guard await self?.examine(examination) == true else { return }
             }
         }

@@ -3,53 +3,81 @@
 import Counting
 import DequeModule
 import Determinism
+import Findings
 import GatewayAPI
 import GatewayCluster
+import GatewayMessages
+import HTTPServer
 import Journal
 import Memberlist
 import Reactor
 import Synchronization
 
-/// What a node knows of its own state, for the findings about it.
-///
-/// `SelfExamination` collects them, and `NodeFindings` judges them.
-struct NodeFigures: Sendable {
-    /// The journal's part, for a node that has one.
-    struct Stored: Sendable {
-        /// Why messages cannot be stored.
-        var trouble: String?
-        var deadLetters = 0
-        var consumers: [ConsumerStatus] = []
-        /// The messages of the inbox that wait for a reader.
-        var backlog: Amount = .zero
-        var unread: UnreadMessages = UnreadMessages()
-        /// The members for which durable messages wait.
-        var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
-        var limits = JournalLimits()
-        /// Whether the journal has told of its consumers, unread messages and outbox.
-        var isComplete: Bool = true
+/// Turns a node's readiness, counters and journal into facts.
+extension NodeFacts {
+    mutating func add(_ readiness: Node.Readiness) {
+        joinFailures = readiness.joinFailures
+        delayedAlertmanagers = readiness.delayedAlertmanagers
+        if readiness.isLeaving {
+            standing = .leaving
+        } else if let address = readiness.listedElsewhere {
+            standing = .listedElsewhere(address)
+        } else if readiness.hasJoined {
+            standing = .settled
+        } else if !readiness.isReady || readiness.isIncompatible {
+            // A node that takes itself for the first is ready, but not well if others reject it.
+            standing = readiness.isRefused ? .refused : .searching
+        } else {
+            standing = readiness.isFirst ? .first : .settled
+        }
     }
 
-    var name: String
-    /// `nil` counts as ready.
-    var readiness: Node.Readiness?
-    /// Whether the roster is complete.
-    var knowsMembers = true
-    /// The bound address, if the machine does not have it any more.
-    var lostAddress: String?
-    var uptime: Duration = .zero
-    var healthScore = 0
-    /// Whether members have fallen silent lately, which worsens the health score as well.
-    var hasSilentMembers = false
-    /// The present lengths of queues, and the other gauges.
-    var queues = CountsByName()
-    /// By how much counters have grown recently.
-    var growth = RecentCounts.Growth()
-    /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
-    var certificateTime: Duration?
-    var openDescriptors: UInt64?
-    var maximumDescriptors: UInt64?
-    var stored: Stored?
+    mutating func add(
+        _ growth: RecentCounts.Growth,
+        gauges: CountsByName,
+        _ journal: JournalFigures?
+    ) {
+        (counts, period, latest) = (growth.counts.facts, growth.period, growth.latest?.facts)
+        waitingMessages = gauges[.messagesWaiting]
+        storage = journal?.facts
+        storage?.isFull = gauges[.inboxFull] > 0
+    }
+}
+
+/// The answers of a node's journal.
+struct JournalFigures: Sendable {
+    /// Why messages cannot be stored.
+    var trouble: String?
+    var deadLetters: Int = 0
+    var consumers: [ConsumerStatus] = []
+    /// The messages of the inbox that wait for a reader.
+    var backlog: Amount = .zero
+    var unread: UnreadMessages = UnreadMessages()
+    /// The members for which durable messages wait.
+    var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
+    var limits: JournalLimits = JournalLimits()
+    /// Whether the journal has told of its consumers, unread messages and outbox.
+    var isComplete: Bool = true
+
+    fileprivate var facts: StorageFacts {
+        var facts: StorageFacts = StorageFacts(readerTimeout: limits.readerTimeout)
+        (facts.trouble, facts.isComplete) = (trouble, isComplete)
+        (facts.backlog, facts.deadLetters) = (backlog.messages, deadLetters)
+        facts.isNearlyFull = backlog.exceeds(limits.inbox - limits.inbox / 5)
+        facts.consumers = consumers.map { consumer in
+            let messages: Int = Int(clamping: consumer.behind) + consumer.leased
+            let loss: StorageFacts.Loss? = consumer.sinceLoss.map { (consumer.lost, $0) }
+            return (consumer.name, consumer.topics, messages, consumer.idle, loss)
+        }
+        facts.unread = unread.topics.map { ($0.name, $0.messages, $0.idle) }
+        facts.unreadLoss = unread.sinceLoss.map { (unread.lost, $0) }
+        let all: Amount = outbox.reduce(Amount.zero) { $0 + $1.recipient.held }
+        let half: Amount = limits.outboxShare(whileHolding: all) / 2
+        facts.outbox = outbox.map { member, reason in
+            (member.name, member.held.messages, member.held.exceeds(half), member.timeLeft, reason)
+        }
+        return facts
+    }
 }
 
 /// Numbers of `GET /self`, which findings read by the constants of `CountName`.
@@ -68,6 +96,23 @@ struct CountsByName: Sendable {
     func all(_ prefix: CountName) -> [(rest: String, value: UInt64)] {
         values.filter { $0.key.hasPrefix(prefix.text) }
             .map { (String($0.key.dropFirst(prefix.text.count)), $0.value) }
+    }
+
+    fileprivate var facts: NodeFacts.Counts {
+        var counts: NodeFacts.Counts = NodeFacts.Counts()
+        counts.pauses = self[.pauses]
+        counts.refutations = self[.refutations]
+        counts.packetsOverrun = self[.packetsOverrun]
+        counts.incompatibleMessages = self[.droppedIncompatibleVersions]
+        for (reason, count) in all(.dropped) { counts.drops[reason] = count }
+        counts.refusedConnections = sum([
+            .connectionsRefused, .connectionsRefusedForAddress, .acceptFailures,
+        ])
+        counts.sentCopies = sum(CountName.sentCopies)
+        counts.failedCopies = sum(CountName.failedCopies)
+        counts.unstoredMessages = self[.inboxMessagesLost]
+        counts.expiredMessages = self[.outboxExpired]
+        return counts
     }
 }
 

@@ -20,12 +20,9 @@ struct SelfExamination: Sendable {
         /// The members, former ones included.
         var roster: MemberSnapshot
         var troubles: [MemberTrouble]
-        /// Findings about this node itself.
-        var own: [FindingBody]
+        var node: NodeFacts
         /// Whether `GET /readyz` would return 200.
         var isReady: Bool
-        /// What this node cannot know at the moment, a sentence each.
-        var unchecked: [String]
         var services: Collected<[ServiceFacts]> = .notAsked
         /// The members that this node does not reach directly.
         var routes: [String: LaneRoute] = [:]
@@ -34,12 +31,15 @@ struct SelfExamination: Sendable {
         /// Findings of other members about themselves that explain what this node sees.
         var told: [FindingBody] = []
 
-        /// Returns this node's facts, with the findings about links and about nodes.
-        func facts(links: [FindingBody], nodes: [FindingBody]) -> ClusterFacts {
+        /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
+        func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts: ClusterFacts = ClusterFacts(from: .inside)
             (facts.members, facts.services) = (.known(roster.facts), services)
-            facts.measured = links + routeFindings(beside: links) + nodes
-            facts.gaps = unchecked
+            (facts.node, facts.reported, facts.measured) = (.known(node), told, links)
+            let lanes: [String: RouteFacts.Route] = routes.mapValues {
+                if case .detour(let relay) = $0 { .detour(relay) } else { .unreachable }
+            }
+            facts.routes = .known(RouteFacts(of: report.name, lanes, linksAreTested: areTested))
             facts.unansweredJoins = unansweredJoins
             facts.refusedReturns = .known([report.name: refusedReturns])
             return facts
@@ -67,9 +67,9 @@ struct SelfExamination: Sendable {
         let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster)
         let readings = counts.now(with: report)
         let process = ProcessFigures.now
-        var figures = NodeFigures(name: report.name)
+        var figures = NodeFacts(name: report.name)
         let readiness = access.node.readiness
-        figures.readiness = readiness
+        figures.add(readiness)
         figures.knowsMembers = roster.isComplete
         figures.lostAddress = Self.lostAddress(report.boundAddress)
         figures.uptime = report.uptime
@@ -77,8 +77,6 @@ struct SelfExamination: Sendable {
         figures.hasSilentMembers = troubles.contains {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
-        figures.queues.values = readings.gauges
-        figures.growth = recent.growth(to: readings.counters, at: MonotonicClock.now)
         if let expiry = readings.gauges[CountName.certificateExpiry.text],
             let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
         {
@@ -86,29 +84,24 @@ struct SelfExamination: Sendable {
         }
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors
-        if let journal { figures.stored = await stored(in: journal) }
+        let growth: RecentCounts.Growth = recent.growth(
+            to: readings.counters,
+            at: MonotonicClock.now
+        )
+        let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
+        figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         return Result(
             report: report,
             roster: roster.snapshot,
             troubles: troubles,
-            own: NodeFindings.of(figures),
-            isReady: access.isReady && figures.stored?.trouble == nil,
-            unchecked: Self.unchecked(report.name, readiness)
-                + (figures.stored?.isComplete == false
-                    ? ["The journal of \(report.name) has not told what waits in it."] : []),
+            node: figures,
+            isReady: access.isReady && kept?.trouble == nil,
             services: access.roster.servicesSoFar.facts,
             routes: access.node.routes.all,
             refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
             // A node that has not joined says so, with the same addresses.
             unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked
         )
-    }
-
-    private static func unchecked(_ name: String, _ readiness: Node.Readiness) -> [String] {
-        if readiness.isLeaving { return ["\(name) is leaving its cluster."] }
-        guard readiness.isFirst, !readiness.hasJoined, let failure = readiness.joinFailures.first
-        else { return [] }
-        return ["\(name) is alone: it is the first node, or cut off from the others. \(failure)."]
     }
 
     /// The host of `bound`, if the system refuses another socket at that address.
@@ -120,8 +113,8 @@ struct SelfExamination: Sendable {
         return address.isOfThisMachine ? nil : host
     }
 
-    private func stored(in journal: JournalStore) async -> NodeFigures.Stored {
-        var stored = NodeFigures.Stored()
+    private func stored(in journal: JournalStore) async -> JournalFigures {
+        var stored = JournalFigures()
         stored.limits = journal.limits
         stored.deadLetters = journal.statistics.deadLetters
         guard let trouble = await Self.answer({ feed.findTrouble($0) }) else {

@@ -62,7 +62,7 @@ extension SelfExamination.Result {
     private static let manyFailures: Int = 4
 
     /// What is wrong, as this node sees it.
-    var assessment: Assessment { Assessment(facts(links: members.filter { !isRefuted($0) }, nodes: own + told)) }
+    var assessment: Assessment { Assessment(facts(links: members, areTested: false)) }
 
     /// Findings about the other members, from this node's own links alone.
     private var members: [FindingBody] {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
@@ -46,7 +47,7 @@ package struct ViewExchange: Sendable {
             version: version,
             clock: WallClock.microseconds / 1_000,
             troubles: found.troubles,
-            findings: found.own,
+            findings: found.node.findings,
             refusedReturns: found.refusedReturns
         )
     }

@@ -81,7 +81,9 @@ struct LookCycle: Sendable {
     }
 
     /// The findings; a difference counts if it was there a whole cycle ago too.
-    var report: SurveyReport { SurveyReport(survey, earlier: earlier, given: given) }
+    var report: SurveyReport {
+        SurveyReport(survey, earlier: earlier, given: given, judgesServices: false)
+    }
 
     private mutating func admit(_ address: SocketAddress) -> Bool {
         queued.count < Self.addressLimit && queued.insert(address).inserted

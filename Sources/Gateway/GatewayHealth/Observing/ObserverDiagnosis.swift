@@ -44,7 +44,7 @@ struct ObserverDiagnosis: Sendable {
             let reason: String = round.report.answered == 0 ? "No member answers, so the" : "The"
             facts.members = .unknown("\(reason) state of the cluster is not known.")
         } else {
-            facts.members = .unknown("The first look at the cluster has not ended yet.")
+            facts.members = .unknown("The first poll of the cluster has not ended yet.")
         }
         assessment = Assessment(facts)
     }

@@ -36,7 +36,7 @@ struct MemberFindings {
     }
 
     var all: [FindingBody] {
-        split + wrongAddresses + unreachable + failed + claimed + differing + suspected
+        split + wrongAddresses + unreachable + failed + claimed + suspected
     }
 
     private func doubters(of name: MemberName) -> WitnessSet {
@@ -88,9 +88,10 @@ struct MemberFindings {
 
     private var unreachable: [FindingBody] {
         firstFindings(of: unreached.sorted { $0.key < $1.key }) { name, address in
-            FindingBody(
+            let deadFor: WitnessSet = survey.tables.witnesses(of: name) { $0.state == .dead }
+            return FindingBody(
                 .unreachable,
-                as: .error,
+                as: deadFor.isEmpty ? .warning : .error,
                 of: name.text,
                 "Neither this machine nor other members reach \(name) at \(address).",
                 advice: "Check that \(name) runs, and that \(address) is its address.",
@@ -133,20 +134,18 @@ struct MemberFindings {
         }
     }
 
-    private var differing: [FindingBody] {
+    var views: ViewFacts {
         let groups = survey.grouped(
             disputed(Disagreement.Subject.living).map { ($0.name.text, $0.sides) }
         )
-        return firstFindings(of: groups) { names, sides in
-            FindingBody(
-                .viewsDiffer,
-                of: names.count == 1 ? names[0] : nil,
-                "\(listed(names)) \(names.count == 1 ? "is" : "are") alive for some members, but "
-                    + "dead or unknown for \(survey.names(of: sides.others)).",
-                advice: "Check the network between them, and whether a member refuses the others.",
-                evidence: ["Alive or suspect for \(survey.names(of: sides.holders)), in two looks."]
-            )
-        }
+        return ViewFacts(
+            disputes: groups.map { names, sides in
+                (
+                    names, survey.respondents(in: sides.others),
+                    .listedBy(survey.respondents(in: sides.holders))
+                )
+            }
+        )
     }
 
     private var suspected: [FindingBody] {
@@ -156,7 +155,7 @@ struct MemberFindings {
                 of: name.text,
                 "\(name) does not answer the probes of other members.",
                 advice: "Check the load and the network of \(name).",
-                evidence: ["It is suspect for \(survey.names(of: sides.holders)), in two looks."]
+                evidence: ["It is suspect for \(survey.names(of: sides.holders)), in two polls."]
             )
         }
     }

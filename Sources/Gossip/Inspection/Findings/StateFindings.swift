@@ -37,7 +37,7 @@ struct StateFindings {
                     + "them. Until the silences spread, the members notify differently.",
                 evidence: [
                     "\(ids.count == 1 ? "Its ID is" : "Their IDs are") \(listed(ids)).",
-                    "Up to date at \(survey.names(of: sides.holders)), in two looks.",
+                    "Up to date at \(survey.names(of: sides.holders)), in two polls.",
                 ]
             )
         }
@@ -53,7 +53,7 @@ struct StateFindings {
                     + "they send requests to different instances.",
                 evidence: [
                     "That concerns \(listed(ids)).",
-                    "Up to date at \(survey.names(of: sides.holders)), in two looks.",
+                    "Up to date at \(survey.names(of: sides.holders)), in two polls.",
                 ]
             )
         }
@@ -67,7 +67,7 @@ struct StateFindings {
                     + "\(survey.names(of: sides.holders)).",
                 advice: "Check the network and the load of these members. Until the rings agree, "
                     + "they use different partitions or owners.",
-                evidence: ["That concerns \(listed(subjects)), in two looks."]
+                evidence: ["That concerns \(listed(subjects)), in two polls."]
             )
         }
     }

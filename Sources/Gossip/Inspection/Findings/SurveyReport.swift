@@ -30,7 +30,13 @@ package struct SurveyReport: Equatable, Sendable {
     ///   - earlier: the views some seconds before. A difference is a finding only if both surveys
     ///     have it, between members that have answered again since.
     ///   - given: addresses that were to be asked, beside those of living members.
-    package init(_ survey: ClusterSurvey, earlier: ClusterSurvey?, given: [SocketAddress] = []) {
+    ///   - judgesServices: false for an observer, whose own list has the former members too.
+    package init(
+        _ survey: ClusterSurvey,
+        earlier: ClusterSurvey?,
+        given: [SocketAddress] = [],
+        judgesServices: Bool = true
+    ) {
         let confirmation = SecondLook(survey, earlier: earlier)
         let looks = survey.looks
         let unasked = survey.livingAddresses.union(given).count { survey.look(at: $0) == nil }
@@ -48,8 +54,11 @@ package struct SurveyReport: Equatable, Sendable {
         var facts: ClusterFacts = ClusterFacts(from: .outside)
         facts.gaps = unchecked
         facts.rings = .known(RingFacts(survey, earlier: earlier, confirmation))
+        if judgesServices { facts.services = survey.services }
+        let members: MemberFindings = MemberFindings(survey, confirmation.confirmed)
+        facts.views = .known(members.views)
         facts.measured =
-            MemberFindings(survey, confirmation.confirmed).all + PacketFindings(survey).all
+            members.all + PacketFindings(survey).all
             + StateFindings(survey, confirmation.confirmed).all
         let assessment: Assessment = Assessment(facts)
         (findings, unchecked) = (assessment.findings, assessment.unchecked)
@@ -88,7 +97,7 @@ package struct SurveyReport: Equatable, Sendable {
             gaps.append("\(counted(unasked, "address was", "addresses were")) not asked.")
         }
         if unconfirmed > 0 {
-            gaps.append("Views differ, and no second look has shown whether that lasts.")
+            gaps.append("Views differ, and no second poll has shown whether that lasts.")
         }
         let pings = survey.looks.map(\.ping)
         let unsent = pings.count { $0 == .notSent }
@@ -116,9 +125,11 @@ package struct SurveyReport: Equatable, Sendable {
 
 extension ClusterSurvey {
     /// The members that have answered, or their addresses, as part of a sentence.
-    func names(of witnesses: WitnessSet) -> String {
+    func names(of witnesses: WitnessSet) -> String { listed(respondents(in: witnesses)) }
+
+    func respondents(in witnesses: WitnessSet) -> [String] {
         let looks = witnesses.all.compactMap { slots[$0] }
-        return listed(Array(Set(looks.map { $0.name?.text ?? "\($0.address)" })))
+        return Array(Set(looks.map { $0.name?.text ?? "\($0.address)" }))
     }
 
     /// Puts together the subjects that the same witnesses lack, because those have one cause.

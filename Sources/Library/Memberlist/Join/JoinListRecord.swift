@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import MemberAddresses
+import Reactor
 import Wire
 
 /// Remembers which addresses of the join list have never answered.
@@ -9,10 +11,20 @@ struct JoinListRecord {
     enum Contact: Equatable {
         /// A member was there; it may have left since.
         case answered
-        /// The machine has refused the connection, so no node listens there.
+        /// This node's own machine has refused the connection, so no node listens there.
         case vacant
         /// A node may be there. The reason has no full stop.
         case unanswered(String)
+
+        /// A refusal by another machine may come from a firewall in front of a node.
+        init(_ failure: StreamFailure, at endpoint: Endpoint, ownAddresses: Set<SocketAddress>) {
+            var host: SocketAddress? = endpoint.socketAddress?.unmapped
+            host?.port = 0
+            let isLocal: Bool = host.map { $0.isLoopback || ownAddresses.contains($0) } ?? false
+            self =
+                isLocal && JoinObstacle(failure) == .vacant
+                ? .vacant : .unanswered(String(failure.sentence.prefix(200)))
+        }
     }
 
     /// Addresses that are remembered for one name.

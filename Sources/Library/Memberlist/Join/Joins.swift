@@ -203,9 +203,7 @@ final class Joins {
             let parts: [String?] = [failure.sentence, node.delegate == nil ? nil : advice]
             let reason: String = parts.compactMap { $0 }.joined(separator: "; ")
             attempt.fail(address, reason, JoinObstacle(failure))
-            contact =
-                JoinObstacle(failure) == .vacant
-                ? .vacant : .unanswered(String(failure.sentence.prefix(200)))
+            contact = .init(failure, at: dial.endpoint, ownAddresses: attempt.ownAddresses)
         }
         record.note(contact, at: dial.endpoint, of: address)
         attempt.finishStep()

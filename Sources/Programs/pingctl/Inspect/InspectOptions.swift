@@ -199,7 +199,7 @@ struct WalkOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "If views differ, the pause before the second look. (default: 3s)",
+            "If views differ, the pause before the second poll. (default: 3s)",
             valueName: "duration"
         ),
         transform: DurationText.positive

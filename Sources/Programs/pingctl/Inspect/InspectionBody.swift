@@ -4,7 +4,6 @@ import GatewayAPI
 import Inspection
 import JSONText
 import Reactor
-import ServiceRouting
 import Wire
 
 /// All that `pingctl inspect` has found out; it has every field of the doctor's answer.
@@ -119,9 +118,6 @@ struct InspectionBody: APIBody {
             left: count(.left)
         )
         members = all.map(Member.init)
-        if members?.contains(where: { $0.tags?[ServiceTag.name] != nil }) == true {
-            unseen.append("The health of pingd's services; pingctl status shows it.")
-        }
         state = survey.parts.map {
             Part(
                 key: $0.key,

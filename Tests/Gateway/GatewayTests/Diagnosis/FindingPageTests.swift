@@ -13,7 +13,7 @@ import Testing
         let page = try DescriptionTests.text("docs/operate/findings.md")
         let sections = page.components(separatedBy: "\n### ").dropFirst()
         let codes = sections.map { $0.prefix { $0 != "\n" }.trimmingCharacters(in: ["`"]) }
-        #expect(codes.sorted() == FindingCode.codes(from: .inside).sorted())
+        #expect(codes.sorted() == FindingCode.allCases.map(\.rawValue).sorted())
         for section in sections {
             #expect(section.contains("\n- **Do**: "), "\(section.prefix(40))")
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import Inspection
 import LinkDiagnosis
@@ -59,9 +60,8 @@ import Wire
             report: try #require(figures),
             roster: roster,
             troubles: [],
-            own: [],
-            isReady: true,
-            unchecked: []
+            node: NodeFacts(name: "asker"),
+            isReady: true
         )
         var run = DoctorRun(
             asker: "pingd",

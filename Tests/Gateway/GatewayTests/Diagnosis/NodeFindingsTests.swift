@@ -2,6 +2,7 @@
 
 import Counting
 import Determinism
+import Findings
 import GatewayAPI
 import TestSupport
 import Testing
@@ -12,12 +13,33 @@ import Testing
 
 /// What a node finds out about itself.
 @Suite(.scoped) struct NodeFindingsTests {
-    private static func codes(_ change: (inout NodeFigures) -> Void) -> [String] {
-        var figures = NodeFigures(name: "web1")
+    /// What an examination reads, so that the tests cover the names of the counters too.
+    @dynamicMemberLookup private struct Figures {
+        var facts = NodeFacts(name: "web1")
+        var readiness: Node.Readiness?
+        var growth = RecentCounts.Growth()
+        var queues = CountsByName()
+        var stored: JournalFigures?
+
+        subscript<Value>(dynamicMember path: WritableKeyPath<NodeFacts, Value>) -> Value {
+            get { facts[keyPath: path] }
+            set { facts[keyPath: path] = newValue }
+        }
+
+        var findings: [FindingBody] {
+            var facts = facts
+            if let readiness { facts.add(readiness) }
+            facts.add(growth, gauges: queues, stored)
+            return facts.findings
+        }
+    }
+
+    private static func codes(_ change: (inout Figures) -> Void) -> [String] {
+        var figures = Figures()
         figures.uptime = .seconds(3_600)
         figures.growth.period = .seconds(600)
         change(&figures)
-        let findings = NodeFindings.of(figures)
+        let findings = figures.findings
         for finding in findings {
             #expect(finding.member == "web1")
             #expect(finding.summary.hasSuffix("."), "\(finding.summary)")
@@ -27,7 +49,7 @@ import Testing
         return findings.map(\.code)
     }
 
-    private static let troubles: [(String, @Sendable (inout NodeFigures) -> Void)] = [
+    private static let troubles: [(String, @Sendable (inout Figures) -> Void)] = [
         (
             "not-joined",
             { figures in
@@ -139,9 +161,9 @@ import Testing
 
     @Test func `descriptors are an error only when they have run out`() {
         for (open, severity) in [(UInt64(900), "warning"), (1_024, "error")] {
-            var node = NodeFigures(name: "web1")
+            var node = Figures()
             (node.openDescriptors, node.maximumDescriptors) = (open, 1_024)
-            #expect(NodeFindings.of(node).map(\.severity) == [severity])
+            #expect(node.findings.map(\.severity) == [severity])
         }
     }
 
@@ -150,22 +172,22 @@ import Testing
         recent.add([:], at: .origin)
         recent.add(["copies-lane-timed-out": 20], at: .origin + .seconds(120))
         for (failed, severity) in [(UInt64(21), "warning"), (20, "note")] {
-            var node = NodeFigures(name: "web1")
+            var node = Figures()
             node.growth = recent.growth(
                 to: ["copies-lane-timed-out": failed],
                 at: .origin + .seconds(240)
             )
-            #expect(NodeFindings.of(node).map(\.severity) == [severity])
+            #expect(node.findings.map(\.severity) == [severity])
         }
     }
 
     @Test func `a node that has not joined says why, for each address`() {
-        var figures = NodeFigures(name: "web1")
+        var figures = Figures()
         figures.uptime = .seconds(3)
         var readiness = Node.Readiness(wantsToJoin: true, hasJoined: false, isLeaving: false)
         readiness.joinFailures = ["a:7946: connection refused", "b:7946: no answer"]
         figures.readiness = readiness
-        let finding = NodeFindings.of(figures).first
+        let finding = figures.findings.first
         #expect(finding?.summary.hasSuffix(" since its start. a:7946: connection refused.") == true)
         #expect(finding?.evidence == ["a:7946: connection refused.", "b:7946: no answer."])
     }

@@ -67,4 +67,16 @@ import Wire
         let doctor: DoctorBody = try asker.served.ask("GET /doctor").decoded()
         #expect(!doctor.ok && doctor.unchecked?.contains { $0.contains("leaver left") } == true)
     }
+
+    @Test func `a refusal shows that no node is there only on the node's own machine`() {
+        let own: Set<SocketAddress> = [.ipv4(address: 0x0A00_0001, port: 0)]
+        for (host, isVacant) in [(UInt32(0x0A00_0001), true), (0x0A00_0002, false)] {
+            let contact = JoinListRecord.Contact(
+                .dial(.connectionRefused),
+                at: Endpoint(.ipv4(address: host, port: 7_946)),
+                ownAddresses: own
+            )
+            #expect((contact == .vacant) == isVacant)
+        }
+    }
 }

@@ -58,7 +58,9 @@ import Testing
             seed: 1
         )
         run.add(.flawless, of: Link(from: "web1", to: "db-1"), isSecond: false)
-        return ViewComparison(asker: "web1", witnesses: witnesses).findings(run.conclusion())
+        var facts = ClusterFacts(from: .inside)
+        ViewComparison(asker: "web1", witnesses: witnesses).add(to: &facts, run.conclusion())
+        return Assessment(facts).findings
     }
 
     private static func findings(_ witnesses: Witness...) -> [FindingBody] {

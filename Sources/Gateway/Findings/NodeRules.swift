@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
-import Findings
 import GatewayAPI
-import HTTPServer
-import Memberlist
 import TextForms
 
 /// Finds what is full, failing or slow at one node.
 ///
 /// The bounds are those of the alerts in `scripts/packaging/pingd.rules.yml`.
-enum NodeFindings {
+enum NodeRules {
     /// The health score from which a node does badly.
     static let poorHealth = 3
     /// How long a node may look for its cluster before that is a finding: a healthy one joins at
@@ -19,15 +15,44 @@ enum NodeFindings {
     /// With no more free descriptors than these, some connections already fail.
     private static let spareDescriptors: UInt64 = 4
 
-    static func of(_ node: NodeFigures) -> [FindingBody] {
+    static func findings(_ node: NodeFacts) -> [FindingBody] {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node),
-            node.stored.map { StorageFindings($0, node).all } ?? [],
+            node.storage.map { StorageRules($0, node).all } ?? [],
         ].flatMap { $0 }
     }
 
-    private static func searching(_ node: NodeFigures) -> FindingBody {
+    /// What the node cannot know at the moment, a sentence each.
+    static func unchecked(_ node: NodeFacts) -> [String] {
+        var gaps: [String] = []
+        if node.standing == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
+        // In its first seconds, a node that others reject has no finding yet.
+        let isEarly: Bool = node.standing == .searching && node.uptime <= joinTime
+        if node.standing == .first || isEarly && node.knowsMembers,
+            let failure = node.joinFailures.first
+        {
+            gaps.append(
+                "\(node.name) is alone: it is the first node, or cut off from the others. "
+                    + "\(failure)."
+            )
+        }
+        if node.storage?.isComplete == false {
+            gaps.append("The journal of \(node.name) has not told what waits in it.")
+        }
+        return gaps
+    }
+
+    private static func waiting(_ node: NodeFacts, _ address: String) -> FindingBody {
+        FindingBody(
+            .notJoined,
+            of: node.name,
+            "\(node.name) is not ready, because members still list its name at \(address).",
+            advice: "If a node runs there, give one of the two another --name. Otherwise wait."
+        )
+    }
+
+    private static func searching(_ node: NodeFacts) -> FindingBody {
         FindingBody(
             .notJoined,
             of: node.name,
@@ -37,14 +62,15 @@ enum NodeFindings {
         )
     }
 
-    private static func joining(_ node: NodeFigures) -> [FindingBody] {
-        // A node that takes itself for the first is ready, but not well if others reject it.
-        guard let readiness = node.readiness, !readiness.isLeaving, node.uptime > joinTime,
-            !readiness.isReady || readiness.isIncompatible && !readiness.hasJoined
-        else { return node.knowsMembers ? [] : [searching(node)] }
-        let reasons = readiness.joinFailures.map { "\($0)".asSentence }
+    private static func joining(_ node: NodeFacts) -> [FindingBody] {
+        if case .listedElsewhere(let address) = node.standing { return [waiting(node, address)] }
+        let isRefused: Bool = node.standing == .refused
+        guard isRefused || node.standing == .searching, node.uptime > joinTime else {
+            return node.knowsMembers ? [] : [searching(node)]
+        }
+        let reasons: [String] = node.joinFailures.map(\.asSentence)
         let summary =
-            readiness.isRefused
+            isRefused
             ? "\(node.name) was refused by the cluster that it is to join."
             : "\(node.name) has reached no member of its cluster since its start."
         return [
@@ -53,7 +79,7 @@ enum NodeFindings {
                 as: .error,
                 of: node.name,
                 ([summary] + reasons.prefix(1)).joined(separator: " "),
-                advice: readiness.isRefused
+                advice: isRefused
                     ? "Read the log of that member. To watch the cluster without joining it, "
                         + "use --observe instead of --join."
                     : "Compare --join, --label and the key with those of a member. The gossip "
@@ -63,7 +89,7 @@ enum NodeFindings {
         ]
     }
 
-    private static func address(_ node: NodeFigures) -> [FindingBody] {
+    private static func address(_ node: NodeFacts) -> [FindingBody] {
         guard let address = node.lostAddress else { return [] }
         return [
             FindingBody(
@@ -75,8 +101,9 @@ enum NodeFindings {
         ]
     }
 
-    private static func notificationOrder(_ node: NodeFigures) -> [FindingBody] {
-        guard let delayed = node.readiness?.delayedAlertmanagers, delayed > 0 else { return [] }
+    private static func notificationOrder(_ node: NodeFacts) -> [FindingBody] {
+        let delayed: Int = node.delayedAlertmanagers
+        guard delayed > 0 else { return [] }
         return [
             FindingBody(
                 .nameDelaysAlerts,
@@ -93,9 +120,9 @@ enum NodeFindings {
     /// The node's own pauses and late answers, which make others look silent.
     ///
     /// Refuted suspicions prove nothing alone: the accuser may have been the one that was cut off.
-    private static func ownState(_ node: NodeFigures) -> [FindingBody] {
+    private static func ownState(_ node: NodeFacts) -> [FindingBody] {
         var evidence: [String] = []
-        let (pauses, refutations) = (node.growth.counts[.pauses], node.growth.counts[.refutations])
+        let (pauses, refutations) = (node.counts.pauses, node.counts.refutations)
         let time = recently(node)
         if pauses > 1 {
             evidence.append("It was paused for a second or more, \(pauses) times \(time).")
@@ -118,10 +145,10 @@ enum NodeFindings {
         ]
     }
 
-    private static func packets(_ node: NodeFigures) -> [FindingBody] {
+    private static func packets(_ node: NodeFacts) -> [FindingBody] {
         var findings: [FindingBody] = []
         let time = recently(node)
-        let lost = node.growth.counts[.packetsOverrun]
+        let lost = node.counts.packetsOverrun
         if lost > 0 {
             findings.append(
                 FindingBody(
@@ -132,7 +159,7 @@ enum NodeFindings {
                 )
             )
         }
-        let versions = node.growth.counts[.droppedIncompatibleVersions]
+        let versions = node.counts.incompatibleMessages
         if versions > 0 {
             findings.append(
                 FindingBody(
@@ -145,37 +172,43 @@ enum NodeFindings {
                 )
             )
         }
-        let drops = node.growth.counts.all(.dropped)
-        let foreign = drops.filter { isForeign($0.rest) }.reduce(0) { $0 + $1.value }
-        if foreign >= 10 {
-            findings.append(
-                FindingBody(
-                    .foreignPackets,
-                    of: node.name,
-                    "\(node.name) gets packets with another key or label.",
-                    advice: "Search its log for \"differs from ours\", which names the sender's "
-                        + "address.",
-                    evidence: ["It could not read \(foreign) packets and streams \(time)."]
-                )
-            )
-        }
-        let dropped = drops.filter { !isOfLink($0.rest) }.reduce(0) { $0 + $1.value } - foreign
-        if node.growth.period > .seconds(60), Double(dropped) > node.growth.period / .seconds(1) {
+        let foreign: UInt64 = unreadable(node.counts)
+        if foreign >= 10 { findings.append(foreignPackets(foreign, node)) }
+        let dropped =
+            node.counts.drops.filter { !isOfLink($0.key) }.reduce(0) { $0 + $1.value } - foreign
+        if node.period > .seconds(60), Double(dropped) > node.period / .seconds(1) {
             findings.append(dropping(dropped, node))
         }
         return findings
     }
 
-    private static func dropping(_ dropped: UInt64, _ node: NodeFigures) -> FindingBody {
-        let reasons = node.growth.counts.all(.dropped).sorted {
-            ($1.value, $0.rest) < ($0.value, $1.rest)
+    private static func unreadable(_ counts: NodeFacts.Counts) -> UInt64 {
+        counts.drops.filter { isForeign($0.key) }.values.reduce(0, +)
+    }
+
+    private static func foreignPackets(_ count: UInt64, _ node: NodeFacts) -> FindingBody {
+        let isOver: Bool = node.latest.map(unreadable) == 0
+        return FindingBody(
+            .foreignPackets,
+            as: isOver ? .note : .warning,
+            of: node.name,
+            "\(node.name) \(isOver ? "got" : "gets") packets with another key or label"
+                + (isOver ? ", but not in the last 2 min." : "."),
+            advice: "Search its log for \"differs from ours\", which names the sender's address.",
+            evidence: ["It could not read \(count) packets and streams \(recently(node))."]
+        )
+    }
+
+    private static func dropping(_ dropped: UInt64, _ node: NodeFacts) -> FindingBody {
+        let reasons = node.counts.drops.sorted {
+            ($1.value, $0.key) < ($0.value, $1.key)
         }
         return FindingBody(
             .packetsDropped,
             of: node.name,
             "\(node.name) dropped \(dropped) packets and messages \(recently(node)).",
             advice: "To see the senders in its log, start it with --log-level debug.",
-            evidence: reasons.prefix(3).map { "\($0.rest): \($0.value)." }
+            evidence: reasons.prefix(3).map { "\($0.key): \($0.value)." }
         )
     }
 
@@ -191,7 +224,7 @@ enum NodeFindings {
             .contains { reason.hasSuffix($0) }
     }
 
-    private static func certificate(_ node: NodeFigures) -> [FindingBody] {
+    private static func certificate(_ node: NodeFacts) -> [FindingBody] {
         guard let time = node.certificateTime else { return [] }
         let days = Int(time / .seconds(86_400))
         let isOver = time <= .zero
@@ -210,7 +243,7 @@ enum NodeFindings {
         ]
     }
 
-    private static func descriptors(_ node: NodeFigures) -> [FindingBody] {
+    private static func descriptors(_ node: NodeFacts) -> [FindingBody] {
         var findings: [FindingBody] = []
         if let open = node.openDescriptors, let limit = node.maximumDescriptors, limit > 0,
             open > limit / 5 * 4
@@ -227,9 +260,7 @@ enum NodeFindings {
                 )
             )
         }
-        let refused = node.growth.counts.sum([
-            .connectionsRefused, .connectionsRefusedForAddress, .acceptFailures,
-        ])
+        let refused = node.counts.refusedConnections
         if refused > 0 {
             findings.append(
                 FindingBody(
@@ -244,9 +275,9 @@ enum NodeFindings {
         return findings
     }
 
-    private static func messages(_ node: NodeFigures) -> [FindingBody] {
+    private static func messages(_ node: NodeFacts) -> [FindingBody] {
         var findings: [FindingBody] = []
-        let waiting = node.queues[.messagesWaiting]
+        let waiting = node.waitingMessages
         if waiting > 1_000 {
             findings.append(
                 FindingBody(
@@ -257,10 +288,10 @@ enum NodeFindings {
                 )
             )
         }
-        let failed = node.growth.counts.sum(CountName.failedCopies)
-        let copies = node.growth.counts.sum(CountName.sentCopies) + failed
+        let failed = node.counts.failedCopies
+        let copies = node.counts.sentCopies + failed
         if failed >= 10, failed > copies / 10 {
-            let isOver: Bool = node.growth.latest?.sum(CountName.failedCopies) == 0
+            let isOver: Bool = node.latest?.failedCopies == 0
             findings.append(
                 FindingBody(
                     .messagesFailing,
@@ -276,7 +307,7 @@ enum NodeFindings {
     }
 
     /// `in the last 10 min`.
-    static func recently(_ node: NodeFigures) -> String {
-        "in the last \(max(1, Int((node.growth.period / .seconds(60)).rounded()))) min"
+    static func recently(_ node: NodeFacts) -> String {
+        "in the last \(max(1, Int((node.period / .seconds(60)).rounded()))) min"
     }
 }

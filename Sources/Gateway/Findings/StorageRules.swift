@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
-import Findings
 import GatewayAPI
-import GatewayMessages
-import Journal
 
 /// Finds what is lost, full or stuck in the journal of one node: its inbox, consumers and outbox.
-struct StorageFindings {
+struct StorageRules {
     /// How long a loss stays an error, once its consumer knows of it.
     private static let lossMemory: Duration = .seconds(3_600)
     /// How long messages may wait for a reader that is away, in an inbox that has room.
@@ -15,10 +11,10 @@ struct StorageFindings {
     /// Members that get a finding of their own about the outbox.
     private static let shownRecipients: Int = 5
 
-    private let stored: NodeFigures.Stored
-    private let node: NodeFigures
+    private let stored: StorageFacts
+    private let node: NodeFacts
 
-    init(_ stored: NodeFigures.Stored, _ node: NodeFigures) {
+    init(_ stored: StorageFacts, _ node: NodeFacts) {
         (self.stored, self.node) = (stored, node)
     }
 
@@ -28,7 +24,7 @@ struct StorageFindings {
 
     private var journal: [FindingBody] {
         guard let trouble = stored.trouble else { return [] }
-        let lost = node.growth.counts[.inboxMessagesLost]
+        let lost = node.counts.unstoredMessages
         return [
             FindingBody(
                 .journalFailing,
@@ -36,7 +32,7 @@ struct StorageFindings {
                 "\(node.name) cannot store messages: \(trouble).",
                 advice: "Free or repair the disk of its data directory.",
                 evidence: lost > 0
-                    ? ["\(lost) messages were lost \(NodeFindings.recently(node))."] : []
+                    ? ["\(lost) messages were lost \(NodeRules.recently(node))."] : []
             )
         ]
     }
@@ -44,23 +40,24 @@ struct StorageFindings {
     // MARK: The inbox
 
     private var losses: [FindingBody] {
-        var findings = stored.consumers.filter { $0.sinceLoss ?? Self.lossMemory < Self.lossMemory }
-            .map {
-                FindingBody(
-                    .messagesLost,
-                    of: node.name,
-                    "The consumer \($0.name) of \(node.name) has lost \(Self.text($0.lost)).",
-                    advice:
-                        "Keep the consumer running, or delete it. Send as durable what must not be "
-                        + "lost, or raise inbox-bytes and inbox-messages."
-                )
-            }
-        if stored.unread.sinceLoss ?? Self.lossMemory < Self.lossMemory {
+        var findings: [FindingBody] = stored.consumers.compactMap { consumer in
+            guard let loss = consumer.loss, loss.age < Self.lossMemory else { return nil }
+            return FindingBody(
+                .messagesLost,
+                of: node.name,
+                about: consumer.name,
+                "The consumer \(consumer.name) of \(node.name) has lost "
+                    + "\(Self.text(loss.messages)).",
+                advice: "Keep the consumer running, or delete it. Send as durable what must not be "
+                    + "lost, or raise inbox-bytes and inbox-messages."
+            )
+        }
+        if let loss = stored.unreadLoss, loss.age < Self.lossMemory {
             findings.append(
                 FindingBody(
                     .messagesLost,
                     of: node.name,
-                    "\(node.name) has deleted \(Self.text(stored.unread.lost, "durable message")) "
+                    "\(node.name) has deleted \(Self.text(loss.messages, "durable message")) "
                         + "that no reader had fetched.",
                     advice: "Start their reader, or send them only to members that have one."
                 )
@@ -69,20 +66,16 @@ struct StorageFindings {
         return findings
     }
 
-    private var isFull: Bool { node.queues[.inboxFull] > 0 }
-
     /// Whether the inbox will soon be full, so that a reader that is away matters at once.
-    private var isFilling: Bool {
-        isFull || stored.backlog.exceeds(stored.limits.inbox - stored.limits.inbox / 5)
-    }
+    private var isFilling: Bool { stored.isFull || stored.isNearlyFull }
 
     private var fullInbox: [FindingBody] {
-        guard isFull else { return [] }
+        guard stored.isFull else { return [] }
         return [
             FindingBody(
                 .inboxFull,
                 of: node.name,
-                "The inbox of \(node.name) is full: \(stored.backlog.messages) messages wait for "
+                "The inbox of \(node.name) is full: \(stored.backlog) messages wait for "
                     + "their reader, and further durable ones wait at their senders.",
                 advice: "Start more readers; pingctl consumers shows which consumer is behind."
             )
@@ -91,12 +84,13 @@ struct StorageFindings {
 
     private var consumers: [FindingBody] {
         stored.consumers.compactMap { consumer in
-            let messages = Int(clamping: consumer.behind) + consumer.leased
-            let holdsMuch = isFilling && messages > stored.backlog.messages / 2
+            let messages = consumer.messages
+            let holdsMuch = isFilling && messages > stored.backlog / 2
             guard let idle = consumer.idle, holdsMuch || isLong(idle) else { return nil }
             return FindingBody(
                 .consumerBehind,
                 of: node.name,
+                about: consumer.name,
                 "The consumer \(consumer.name) of \(node.name) is \(Self.text(messages)) behind"
                     + (holdsMuch ? ", and they fill the inbox." : "."),
                 advice: "Start more programs that read as this consumer, or delete it. "
@@ -107,8 +101,8 @@ struct StorageFindings {
     }
 
     private var unread: [FindingBody] {
-        stored.unread.topics.compactMap { topic in
-            let holdsMuch = isFilling && topic.messages > stored.backlog.messages / 2
+        stored.unread.compactMap { topic in
+            let holdsMuch = isFilling && topic.messages > stored.backlog / 2
             let hasConsumer = stored.consumers.contains {
                 $0.topics.isEmpty || topic.name.map($0.topics.contains) == true
             }
@@ -117,6 +111,7 @@ struct StorageFindings {
             return FindingBody(
                 .messagesUnread,
                 of: node.name,
+                about: topic.name,
                 "\(node.name) keeps \(Self.text(topic.messages, "durable message"))\(subject) for "
                     + "a reader.",
                 advice: "Start their reader, or send them only to members that have one. "
@@ -127,12 +122,12 @@ struct StorageFindings {
     }
 
     private func isLong(_ idle: Duration) -> Bool {
-        idle >= min(Self.idleTime, stored.limits.readerTimeout / 2)
+        idle >= min(Self.idleTime, stored.readerTimeout / 2)
     }
 
     /// Says when the messages of a reader that has been away this long may be deleted.
     private func rule(after idle: Duration) -> String {
-        let left = stored.limits.readerTimeout - idle
+        let left = stored.readerTimeout - idle
         let time =
             left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
         return "\(time), a full inbox deletes these messages (reader-timeout)."
@@ -165,18 +160,15 @@ struct StorageFindings {
     // MARK: The outbox
 
     private var outbox: [FindingBody] {
-        let all = stored.outbox.reduce(Amount.zero) { $0 + $1.recipient.held }
-        let half = stored.limits.outboxShare(whileHolding: all) / 2
-        let largest = stored.outbox.sorted {
-            $0.recipient.held.messages > $1.recipient.held.messages
-        }
-        let findings: [FindingBody] = largest.compactMap { recipient, reason in
-            let isFilling = recipient.held.exceeds(half)
+        let largest: [StorageFacts.Recipient] = stored.outbox.sorted { $0.messages > $1.messages }
+        let findings: [FindingBody] = largest.compactMap { recipient in
+            let (isFilling, reason): (Bool, OutboxReason) = (recipient.isFilling, recipient.reason)
             guard isFilling || reason == .inboxFull || reason == .notConfirmed else { return nil }
             return FindingBody(
                 isFilling ? .outboxFilling : .outboxBlocked,
                 of: node.name,
-                "\(node.name) keeps \(Self.text(recipient.held.messages, "durable message")) for "
+                about: recipient.name,
+                "\(node.name) keeps \(Self.text(recipient.messages, "durable message")) for "
                     + "\(recipient.name), because \(reason.sentence).",
                 advice: Self.advice(reason, for: recipient.name),
                 evidence: (isFilling
@@ -196,13 +188,13 @@ struct StorageFindings {
     }
 
     private var expired: [FindingBody] {
-        let count = node.growth.counts[.outboxExpired]
+        let count = node.counts.expiredMessages
         guard count > 0 else { return [] }
         return [
             FindingBody(
                 .messagesExpired,
                 of: node.name,
-                "\(count) durable messages expired at \(node.name) \(NodeFindings.recently(node)), "
+                "\(count) durable messages expired at \(node.name) \(NodeRules.recently(node)), "
                     + "before their recipients had confirmed them.",
                 advice: "See pingctl outbox for what still waits; give later messages a longer ttl."
             )

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+
+/// What a node knows of its own state; `SelfExamination` collects it.
+package struct NodeFacts: Sendable {
+    /// The node's place in its cluster.
+    package enum Standing: Equatable, Sendable {
+        /// The node has joined, or has no cluster to join.
+        case settled
+        /// No member has answered, or only one with another key, label or protocol.
+        case searching
+        /// A member has answered, and does not list the node.
+        case refused
+        /// Members list the node's name at this other address.
+        case listedElsewhere(String)
+        /// The join list names the node itself, and has led to no other node.
+        case first
+        case leaving
+    }
+
+    /// By how much counters have grown.
+    package struct Counts: Sendable {
+        package var pauses: UInt64 = 0
+        package var refutations: UInt64 = 0
+        package var packetsOverrun: UInt64 = 0
+        package var incompatibleMessages: UInt64 = 0
+        /// Dropped packets, streams and messages, by reason.
+        package var drops: [String: UInt64] = [:]
+        package var refusedConnections: UInt64 = 0
+        package var sentCopies: UInt64 = 0
+        package var failedCopies: UInt64 = 0
+        package var unstoredMessages: UInt64 = 0
+        package var expiredMessages: UInt64 = 0
+
+        package init() {}
+    }
+
+    let name: String
+    package var standing: Standing = .settled
+    /// Why the last attempt to join failed, as `ADDRESS: REASON` without a full stop.
+    package var joinFailures: [String] = []
+    /// The Alertmanagers that wait for this node before they notify.
+    package var delayedAlertmanagers: Int = 0
+    /// Whether the roster is complete.
+    package var knowsMembers: Bool = true
+    /// The bound address, if the machine does not have it any more.
+    package var lostAddress: String?
+    package var uptime: Duration = .zero
+    package var healthScore: Int = 0
+    /// Whether members have fallen silent lately, which worsens the health score as well.
+    package var hasSilentMembers: Bool = false
+    package var waitingMessages: UInt64 = 0
+    /// The growth within `period`.
+    package var counts: Counts = Counts()
+    package var period: Duration = .zero
+    /// The growth in the last two to four minutes; `nil` if the node is younger.
+    package var latest: Counts?
+    /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
+    package var certificateTime: Duration?
+    package var openDescriptors: UInt64?
+    package var maximumDescriptors: UInt64?
+    /// `nil` for a node without a journal.
+    package var storage: StorageFacts?
+
+    package init(name: String) { self.name = name }
+
+    /// The findings that the node tells other members.
+    package var findings: [FindingBody] { NodeRules.findings(self) }
+}
+
+/// What waits in a node's journal.
+package struct StorageFacts: Sendable {
+    /// Deleted messages, and the time since the last of them became known.
+    package typealias Loss = (messages: UInt64, age: Duration)
+    /// A consumer without `topics` gets all messages; `idle` is `nil` if no message waits.
+    package typealias Consumer = (
+        name: String, topics: [String], messages: Int, idle: Duration?, loss: Loss?
+    )
+    /// `isFilling`: the messages take more than half of the member's share of the outbox.
+    package typealias Recipient = (
+        name: String, messages: Int, isFilling: Bool, timeLeft: Duration, reason: OutboxReason
+    )
+
+    /// Why messages cannot be stored.
+    package var trouble: String?
+    /// Whether the journal has told of its consumers, unread messages and outbox.
+    package var isComplete: Bool = true
+    /// The messages of the inbox that wait for a reader.
+    package var backlog: Int = 0
+    package var isFull: Bool = false
+    /// Whether the backlog takes more than four fifths of the inbox.
+    package var isNearlyFull: Bool = false
+    package var deadLetters: Int = 0
+    package var consumers: [Consumer] = []
+    /// The durable messages that no reader has fetched, by topic.
+    package var unread: [(name: String?, messages: Int, idle: Duration)] = []
+    package var unreadLoss: Loss?
+    package var outbox: [Recipient] = []
+    let readerTimeout: Duration
+
+    package init(readerTimeout: Duration) { self.readerTimeout = readerTimeout }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import JSONText
+import ServiceRouting
+import Wire
+
+/// Turns the services in the tags of pingd members into facts.
+extension ClusterSurvey {
+    var services: Collected<[ServiceFacts]> {
+        var instances: [ServiceName: [ServiceFacts.Instance]] = [:]
+        let now: Int64 = latest
+        for member in members.map(\.member) {
+            for offer in member.serviceTag.map(ServiceTag.offers) ?? [] {
+                instances[offer.name, default: []].append(member.instance(offer, seenAt: now))
+            }
+        }
+        return .known(
+            instances.sorted { $0.key < $1.key }.map { ServiceFacts($0.key.text, $0.value) }
+        )
+    }
+}
+
+extension ListedMember {
+    /// The value of `ServiceTag`, in Serf's tags or in a JSON object.
+    fileprivate var serviceTag: String? {
+        if let tags { return tags[ServiceTag.name] }
+        var reader: JSONReader = JSONReader(metadata)
+        do throws(JSONError) {
+            try reader.enterObject()
+            while let key = try reader.nextKey() {
+                if key == ServiceTag.name { return try reader.string() }
+                try reader.skip()
+            }
+            return nil
+        } catch {
+            return nil
+        }
+    }
+
+    /// A table does not say since when a member is absent, so that counts from `now`.
+    fileprivate func instance(_ offer: ServiceOffer, seenAt now: Int64) -> ServiceFacts.Instance {
+        let judged: (health: ServiceFacts.Health, reason: String?) =
+            switch (state, offer.state) {
+            case (.suspect, _): (.absent, "The member does not answer.")
+            case (.dead, _): (.absent, "The member is dead.")
+            case (.left, _): (.left, "The member has left.")
+            case (.alive, .healthy): (.healthy, nil)
+            case (.alive, .failing): (.failing, offer.state.reason)
+            case (.alive, .starting), (.alive, .draining): (.paused, offer.state.reason)
+            case (.alive, .unknown): (.unknown, offer.state.reason)
+            }
+        return ServiceFacts.Instance(
+            at: name.text,
+            judged.health,
+            since: state == .alive ? offer.sinceUnixSeconds * 1_000 : now,
+            evidence: "\(name): \(judged.reason ?? "The instance is healthy.")"
+        )
+    }
+}
