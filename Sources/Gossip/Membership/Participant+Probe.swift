@@ -158,7 +158,10 @@ extension Participant {
         var awaited = Probe.AwaitedRelays()
         awaited.directRefused = directRefused
         let targetSlot = table.slot(of: target.name)
-        let helpers = pickMembers(settings.indirectChecks) { table, slot in
+        // Helpers would add their own gossip to the pings.
+        let isStranger: Bool =
+            strangers.contains(target.name) && table[target.name]?.state != .alive
+        let helpers = pickMembers(isStranger ? 0 : settings.indirectChecks) { table, slot in
             table.state(slot) == .alive && slot != targetSlot
         }
         for slot in helpers {
@@ -234,8 +237,9 @@ extension Participant {
             awareness.adjust(by: awaited.directRefused ? 0 : -1)
         } else {
             statistics.failedProbes += 1
-            awareness.adjust(by: awaited.healthPenalty)
             let target = probe.target
+            // A stranger's answer shows that this node is not the one that is cut off.
+            if !strangers.contains(target.name) { awareness.adjust(by: awaited.healthPenalty) }
             let suspicion = Suspect(
                 incarnation: target.incarnation,
                 node: target.name,

@@ -78,7 +78,12 @@ extension Participant {
             source: local.endpoint,
             sourceNode: name
         )
-        send(ping.encoded(), to: target, of: request.node)
+        if table[request.node]?.endpoint == target {
+            send(ping.encoded(), to: target, of: request.node)
+        } else {
+            // A newcomer does not list suspects, whose address may be a stranger's by now.
+            outputs.append(.sendPacket(payload: ping.encoded(), to: target, checksum: false))
+        }
         if request.wantsStream { testify(about: request.node, at: target, relay, as: number) }
     }
 

@@ -86,4 +86,29 @@ import Wire
         let next = participant.drain()
         #expect(next.streams.isEmpty && next.sent.isEmpty == (fault == .stranger))
     }
+
+    @Test mutating func `an indirect ping of an unknown member carries no gossip`() {
+        participant.enqueueBroadcast(participant.local.announcement)
+        let request = IndirectPing(
+            sequenceNumber: 7,
+            target: home(50),
+            node: "gone",
+            wantsNack: true,
+            source: home(10),
+            sourceNode: "n0"
+        )
+        let outputs = participant.receive(.indirectPing(request), from: home(10), at: .origin)
+        #expect(outputs.sent.count == 1 && outputs.pings.count == 1)
+    }
+
+    @Test mutating func `no member is asked to ping a suspect at a stranger's address`() {
+        dial(.stranger)
+        let accusation = Suspect(incarnation: 1, node: "n0", from: "n9")
+        _ = participant.receive(.suspect(accusation), from: home(99), at: .origin)
+        participant.probeTick(at: .origin)
+        participant.addMember(1)
+        let outputs = participant.run(until: .seconds(1))
+        #expect(outputs.streams.count == 1 && outputs.sent.isEmpty)
+        #expect(participant.healthScore == 0)
+    }
 }
