@@ -12,30 +12,49 @@ package struct Assessment: Sendable {
     package var verdict: Verdict { Verdict(findings, unchecked: unchecked) }
 
     package init(_ facts: ClusterFacts) {
-        (findings, unchecked) = (facts.measured, facts.gaps)
-        if let members = value(of: facts.members) {
-            let rules: MemberRules = MemberRules(members: members)
-            // A node explains each absence with its own links.
-            if facts.viewpoint == .outside { findings += rules.absences(beside: facts.measured) }
-            if let joins = value(of: facts.unansweredJoins) { unchecked += rules.gaps(in: joins) }
-            if let returns = value(of: facts.refusedReturns) {
-                let judged: (findings: [FindingBody], unchecked: [String]) = rules.judge(returns)
-                findings += judged.findings
-                unchecked += judged.unchecked
-            }
+        (findings, unchecked) = (facts.measured, [])
+        var nodes: [FindingBody] = facts.reported
+        if let node = value(of: facts.node) {
+            nodes = node.findings + nodes
+            unchecked += NodeRules.unchecked(node)
         }
+        unchecked += facts.gaps
+        if let members = value(of: facts.members) { judge(members, in: facts) }
+        if let views = value(of: facts.views) { findings += ViewRules(views: views).findings }
+        var applications: [FindingBody] = []
         if let services = value(of: facts.services) {
-            let starved: [String] = findings.filter(\.disablesChecks).compactMap(\.member)
-            findings += ServiceRules(services: services, starved: Set(starved)).findings
-            findings += facts.missingRecords.findings
+            let starved: [String] = (findings + nodes).filter(\.disablesChecks).compactMap(\.member)
+            applications += ServiceRules(services: services, starved: Set(starved)).findings
+            applications += facts.missingRecords.findings
             unchecked += facts.missingRecords.unchecked
         }
         if let rings = value(of: facts.rings) {
             let partitions: PartitionRules = PartitionRules(rings)
-            findings += RingRules(instances: rings.instances).findings + partitions.findings
+            applications += RingRules(instances: rings.instances).findings + partitions.findings
             unchecked += partitions.unchecked
         }
-        findings = findings.withoutEffects.bySeverity
+        let causes: PresentCauses = PresentCauses(findings + nodes + applications)
+        findings = causes.withoutEffects(findings) + causes.withoutEffects(nodes).summarised
+        findings = (findings + causes.withoutEffects(applications)).bySeverity
+    }
+
+    /// Applies the rules that need the list of members.
+    private mutating func judge(_ members: [MemberFacts], in facts: ClusterFacts) {
+        if let routes = value(of: facts.routes) {
+            let alive: Set<String> = Set(members.filter { $0.state == .alive }.map(\.name))
+            let rules: RouteRules = RouteRules(facts: routes, alive: alive)
+            findings.removeAll(where: rules.isRefuted)
+            findings += rules.findings(beside: findings)
+        }
+        let rules: MemberRules = MemberRules(members: members)
+        // A node explains each absence with its own links.
+        if facts.viewpoint == .outside { findings += rules.absences(beside: findings) }
+        if let joins = value(of: facts.unansweredJoins) { unchecked += rules.gaps(in: joins) }
+        if let returns = value(of: facts.refusedReturns) {
+            let judged: (findings: [FindingBody], unchecked: [String]) = rules.judge(returns)
+            findings += judged.findings
+            unchecked += judged.unchecked
+        }
     }
 
     /// Returns a part that is known, and notes one that is missing.
@@ -49,16 +68,51 @@ package struct Assessment: Sendable {
     }
 }
 
-extension [FindingBody] {
-    /// Leaves out what only follows from another finding about the same member.
-    fileprivate var withoutEffects: [FindingBody] {
-        var causes: [String?: Set<FindingCode.Cause>] = [:]
-        for finding in self {
+/// The findings of one assessment, as causes of others.
+private struct PresentCauses {
+    private var byMember: [String?: Set<FindingCode.Cause>] = [:]
+    private var anywhere: Set<FindingCode.Cause> = []
+
+    init(_ findings: [FindingBody]) {
+        for finding in findings {
             guard let kind = finding.kind else { continue }
-            causes[finding.member, default: []].insert(.finding(kind))
-            if finding.isError { causes[finding.member, default: []].insert(.error(kind)) }
+            anywhere.insert(.atAnyMember(kind))
+            byMember[finding.member, default: []].insert(.finding(kind))
+            if finding.isError { byMember[finding.member, default: []].insert(.error(kind)) }
         }
-        return filter { causes[$0.member, default: []].isDisjoint(with: $0.kind?.row.causes ?? []) }
+    }
+
+    /// Leaves out what only follows from another finding.
+    func withoutEffects(_ findings: [FindingBody]) -> [FindingBody] {
+        findings.filter { finding in
+            let causes: [FindingCode.Cause] = finding.kind?.row.causes ?? []
+            return anywhere.isDisjoint(with: causes)
+                && byMember[finding.member, default: []].isDisjoint(with: causes)
+        }
+    }
+}
+
+extension [FindingBody] {
+    /// Members with the same finding that get one each.
+    private static let shownOfOneKind: Int = 5
+
+    /// Makes one finding of those that many members have.
+    fileprivate var summarised: [FindingBody] {
+        // By severity too, or one member's note would stand for the warnings of the others.
+        var kinds: [[String]: [FindingBody]] = Dictionary(grouping: self) {
+            [$0.code, $0.severity]
+        }
+        return flatMap { first -> [FindingBody] in
+            let alike: [FindingBody] =
+                kinds.removeValue(forKey: [first.code, first.severity]) ?? []
+            let names: [String] = Set(alike.compactMap(\.member)).sorted()
+            guard names.count > Self.shownOfOneKind else { return alike }
+            var all: FindingBody = first
+            (all.member, all.subject) = (nil, nil)
+            all.summary = "\(names.count) members have the same problem. The first: \(all.summary)"
+            all.evidence = ["The members are \(names.inWords)."]
+            return [all]
+        }
     }
 
     /// The most severe first, otherwise in the same order.

@@ -59,11 +59,15 @@ struct ServiceRules: Sendable {
     let starved: Set<String>
 
     var findings: [FindingBody] {
-        let all: [FindingBody] = services.compactMap { service in
-            service.instances.contains { $0.health == .healthy }
-                ? failures(service) : outage(service)
+        var all: [FindingBody] = []
+        for service in services {
+            let isUp: Bool = service.instances.contains { $0.health == .healthy }
+            for case var finding? in [isUp ? failures(service) : outage(service), redirects(service)] {
+                finding.subject = service.name
+                all.append(finding)
+            }
         }
-        return Array((all + services.compactMap(redirects)).bySeverity.prefix(Self.findingLimit))
+        return Array(all.bySeverity.prefix(Self.findingLimit))
     }
 
     private func failures(_ service: ServiceFacts) -> FindingBody? {

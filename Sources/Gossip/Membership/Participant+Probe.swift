@@ -22,6 +22,7 @@ extension Participant {
         for stream: StreamID,
         at now: Instant
     ) -> [Output] {
+        strangers.answered(ack.sequenceNumber)
         if record?.number == ack.sequenceNumber { noteStream(stream, .answered) }
         if let probe, ack.sequenceNumber == probe.sequenceNumber,
             case .awaitingRelays(var awaited) = probe.stage, awaited.stream == stream
@@ -48,6 +49,7 @@ extension Participant {
         _ fault: StreamFault,
         at now: Instant
     ) -> [Output] {
+        strangers.failed(stream, fault)
         noteStream(stream, .failed(fault))
         _ = relays.endStream(stream, fault)
         continueCheck(dialling: stream, fault, at: now)
@@ -106,6 +108,7 @@ extension Participant {
         }
         for name in gone {
             self.awaited.remove(name)
+            strangers.remove(name)
             accusationsRepeated.remove(name)
             outputs.append(.report(.reaped(name)))
         }
@@ -155,7 +158,10 @@ extension Participant {
         var awaited = Probe.AwaitedRelays()
         awaited.directRefused = directRefused
         let targetSlot = table.slot(of: target.name)
-        let helpers = pickMembers(settings.indirectChecks) { table, slot in
+        // Helpers would add their own gossip to the pings.
+        let isStranger: Bool =
+            strangers.contains(target.name) && table[target.name]?.state != .alive
+        let helpers = pickMembers(isStranger ? 0 : settings.indirectChecks) { table, slot in
             table.state(slot) == .alive && slot != targetSlot
         }
         for slot in helpers {
@@ -175,20 +181,16 @@ extension Participant {
         if !settings.disableTcpPings, !settings.disableTcpPingsForNode.contains(target.name),
             target.versions.protocolMax >= 3, probe.expiresAt > now
         {
-            let stream = nextStream()
-            awaited.stream = stream
             let ping = Ping(
                 sequenceNumber: probe.sequenceNumber,
                 node: target.name,
                 source: local.endpoint,
                 sourceNode: name
             )
-            outputs.append(
-                .openStream(
-                    stream,
-                    to: target.endpoint,
-                    .ping(ping, timeout: probe.expiresAt - now)
-                )
+            awaited.stream = openStream(
+                for: ping,
+                to: target.endpoint,
+                timeout: probe.expiresAt - now
             )
         }
         self.probe?.stage = .awaitingRelays(awaited)
@@ -199,6 +201,7 @@ extension Participant {
     /// (protocol §11.3).
     mutating func receiveProbeAck(_ ack: Ack, at now: Instant) {
         guard let probe else { return }
+        strangers.remove(probe.target.name)
         var credit = -1
         var answer: PingAnswer?
         switch probe.stage {
@@ -234,8 +237,9 @@ extension Participant {
             awareness.adjust(by: awaited.directRefused ? 0 : -1)
         } else {
             statistics.failedProbes += 1
-            awareness.adjust(by: awaited.healthPenalty)
             let target = probe.target
+            // A stranger's answer shows that this node is not the one that is cut off.
+            if !strangers.contains(target.name) { awareness.adjust(by: awaited.healthPenalty) }
             let suspicion = Suspect(
                 incarnation: target.incarnation,
                 node: target.name,

@@ -78,7 +78,12 @@ extension Participant {
             source: local.endpoint,
             sourceNode: name
         )
-        send(ping.encoded(), to: target, of: request.node)
+        if table[request.node]?.endpoint == target {
+            send(ping.encoded(), to: target, of: request.node)
+        } else {
+            // A newcomer does not list suspects, whose address may be a stranger's by now.
+            outputs.append(.sendPacket(payload: ping.encoded(), to: target, checksum: false))
+        }
         if request.wantsStream { testify(about: request.node, at: target, relay, as: number) }
     }
 
@@ -110,6 +115,7 @@ extension Participant {
     /// Handles an ack by its sequence number alone; the sender is not verified (protocol §5.8).
     private mutating func receive(_ ack: Ack, from source: Endpoint, at now: Instant) {
         if record != nil { noteAnswer(.ack, ack.sequenceNumber, from: source) }
+        strangers.answered(ack.sequenceNumber)
         if passOn(ack) { return }
         if probe?.sequenceNumber == ack.sequenceNumber {
             receiveProbeAck(ack, at: now)
