@@ -35,6 +35,22 @@ import Wire
         #expect(mesh.dials == (7, 0, 0))
     }
 
+    @Test func `only the relays that are drawn are checked, until enough can relay`() throws {
+        let names = (0..<1_000).map { MemberName("member\($0)") }
+        let dialer = try mesh(2)[way].lane.dialer
+        var (amongMany, amongFew) = (dialer, dialer)
+        var checked: [MemberName] = []
+        let chosen = amongMany.chooseRelays(among: names) { name in
+            checked.append(name)
+            return true
+        }
+        #expect(chosen == checked && chosen.count == LaneDialer.relaysPerStep)
+        let able = Set(names.prefix(LaneDialer.relaysPerStep + 1))
+        let steps = (0..<3).map { _ in amongFew.chooseRelays(among: names, where: able.contains) }
+        #expect(steps.map(\.count) == [LaneDialer.relaysPerStep, 1, 0])
+        #expect(Set(steps.joined()) == able)
+    }
+
     @Test func `a call that only waits for its reply notices a dead connection too`() throws {
         let mesh = try mesh(2)
         _ = try mesh[way].lane.call("slow", body: [], deadline: nil, at: mesh.now)

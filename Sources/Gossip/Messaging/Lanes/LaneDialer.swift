@@ -156,18 +156,35 @@ package struct LaneDialer: Equatable, Sendable {
     package mutating func takeFailure() -> Bool { exchange(&hasRoundFailed, with: false) }
 
     /// Chooses the relays for `LaneEvent.dialRelays`; successive calls go through all candidates.
-    package mutating func chooseRelays(among candidates: [MemberName]) -> [MemberName] {
-        var untried: [MemberName] = candidates.filter { !triedRelays.contains($0) }
+    ///
+    /// Calls `canRelay` only for the candidates that are drawn.
+    package mutating func chooseRelays(
+        among candidates: [MemberName],
+        where canRelay: (MemberName) -> Bool = { _ in true }
+    ) -> [MemberName] {
+        let untried: [MemberName] = candidates.filter { !triedRelays.contains($0) }
+        var chosen: [MemberName] = drawRelays(from: untried, where: canRelay)
         // Only the first step of a round starts over, so a round tries no relay twice.
-        if untried.isEmpty, round?.next == .furtherRelays {
-            (untried, triedRelays) = (candidates, [])
-        }
-        var chosen: [MemberName] = []
-        while chosen.count < Self.relaysPerStep, !untried.isEmpty {
-            let proven: Int? = lastRelay.flatMap(untried.firstIndex)
-            chosen.append(untried.remove(at: proven ?? random.index(below: untried.count)))
+        if chosen.isEmpty, round?.next == .furtherRelays {
+            let tried: Set<MemberName> = exchange(&triedRelays, with: [])
+            chosen = drawRelays(from: candidates.filter(tried.contains), where: canRelay)
         }
         triedRelays.formUnion(chosen)
+        return chosen
+    }
+
+    /// Draws the relay that has worked last, and then random ones.
+    private mutating func drawRelays(
+        from candidates: [MemberName],
+        where canRelay: (MemberName) -> Bool
+    ) -> [MemberName] {
+        var (left, chosen): ([MemberName], [MemberName]) = (candidates, [])
+        var proven: Int? = lastRelay.flatMap(candidates.firstIndex)
+        while chosen.count < Self.relaysPerStep, !left.isEmpty {
+            left.swapAt(proven.take() ?? random.index(below: left.count), left.count - 1)
+            let name: MemberName = left.removeLast()
+            if canRelay(name) { chosen.append(name) }
+        }
         return chosen
     }
 

@@ -6,7 +6,7 @@ package enum LaneEvent: Equatable, Sendable {
     case dial
     /// The direct dial does not connect: ask the peer in a packet to dial this node.
     case askToDial
-    /// The peer has not dialled either: dial each member of `LaneDialer.chooseRelays(among:)`.
+    /// The peer has not dialled either: dial each member that `LaneDialer.chooseRelays` returns.
     case dialRelays
     /// A connection is open. `anew` says that the peer has restarted, so that former calls are
     /// over.

@@ -185,8 +185,7 @@ private final class RunningTrial {
         }
         unanswered[ping.sequenceNumber] = (node.loop.now, isLarge)
         node.tester.expect(ping.sequenceNumber, for: self)
-        node.counters.messages.add(.sent, .packet, .ping)
-        node.packets.queue(encoder.encode(payload, checksum: false), to: endpoint)
+        node.packets.queue(ping: payload, to: endpoint)
     }
 
     func answered(_ number: SequenceNumber) {

@@ -58,9 +58,7 @@ final class LaneDetours {
     func askToDial(_ peer: PeerLane) {
         var ping: Ping = node.participant.makePing(of: peer.name)
         ping.wantsLane = true
-        node.counters.messages.add(.sent, .packet, .ping)
-        let packet: [UInt8] = node.framing.packetEncoder.encode(ping.encoded(), checksum: false)
-        node.packets.queue(packet, to: peer.endpoint)
+        node.packets.queue(ping: ping.encoded(), to: peer.endpoint)
     }
 
     /// Dials the member that asks for it, at its address in the member table.
@@ -82,9 +80,13 @@ final class LaneDetours {
         guard dials + LaneDialer.relaysPerStep <= Self.dialLimit else { return }
         let ends: [MemberName] = [node.participant.name, peer.name]
         let candidates: [MemberName] = node.participant.members
-            .filter { $0.state == .alive && !ends.contains($0.name) && pool.carries($0) }
+            .filter { $0.state == .alive && !ends.contains($0.name) }
             .map(\.name)
-        for name in peer.lane.dialer.chooseRelays(among: candidates) {
+        // `carries` parses the member's metadata, which would take long for a whole cluster.
+        let relays: [MemberName] = peer.lane.dialer.chooseRelays(among: candidates) { name in
+            node.participant.member(name).map { pool.carries($0) } == true
+        }
+        for name in relays {
             if let relay = node.participant[name] { pool.dial(peer, through: relay) }
         }
     }

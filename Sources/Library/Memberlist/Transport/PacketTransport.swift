@@ -104,6 +104,12 @@ final class PacketTransport: ReadinessHandler {
         }
     }
 
+    /// Frames, counts and queues an encoded ping, without broadcasts.
+    func queue(ping: [UInt8], to endpoint: Endpoint) {
+        node.counters.messages.add(.sent, .packet, .ping)
+        queue(node.framing.packetEncoder.encode(ping, checksum: false), to: endpoint)
+    }
+
     private func drop(_ copy: MessageCopy?, _ reason: String, _ failure: DeliveryFailure) {
         node.counters.drop(reason)
         copy?.update(.failed, failure)
