@@ -64,7 +64,7 @@ final class LanePool {
     var now: Instant { loop.now }
 
     var copiesUnderWay: Int {
-        peers.values.reduce(0) { $0 + $1.messages.count + $1.batches.copies }
+        peers.values.reduce(0) { $0 + $1.messages.copies }
     }
 
     // MARK: Turns

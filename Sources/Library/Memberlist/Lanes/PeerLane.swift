@@ -23,8 +23,7 @@ final class PeerLane: DeadlineHandler {
     unowned let pool: LanePool
     var lane: Lane
     private(set) var sockets: [LaneSocket] = []
-    private(set) var messages = UnacknowledgedMessages()
-    let batches: LaneBatches = LaneBatches()
+    let messages: LaneMessages = LaneMessages()
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
     /// Calls and replies for which the lane had no room, oldest first.
@@ -75,13 +74,13 @@ final class PeerLane: DeadlineHandler {
     }
 
     /// Whether no message and no call of this node is under way on the lane.
-    var hasNoWork: Bool { messages.isEmpty && batches.isEmpty && calls.isEmpty && stalled.isEmpty }
+    var hasNoWork: Bool { messages.isEmpty && calls.isEmpty && stalled.isEmpty }
 
     /// Whether no message and no call of either node is under way on the lane.
     var isIdle: Bool { hasNoWork && lane.isIdle }
 
     /// Whether the peer's system may still lack a message.
-    var hasUnsent: Bool { messages.hasUnsent || batches.hasUnsent }
+    var hasUnsent: Bool { messages.hasUnsent }
 
     func add(_ socket: LaneSocket) { sockets.append(socket) }
 
@@ -107,8 +106,8 @@ final class PeerLane: DeadlineHandler {
         let now = pool.now
         if let end = awaitedUntil, end <= now { awaitedUntil = nil }
         if losesCallsWithConnection, lane.current == nil { loseCalls() }
-        batches.fill(&lane)
-        waitingSince = messages.isEmpty && batches.isEmpty ? nil : waitingSince ?? now
+        messages.fill(&lane)
+        waitingSince = messages.isEmpty ? nil : waitingSince ?? now
         if let due = lane.nextDeadline, due <= now { handle(lane.advance(to: now), from: nil) }
         while let first = stalled.first, first.retry(at: now) { stalled.removeFirst() }
         for socket in sockets where !isDropped {
@@ -220,29 +219,25 @@ final class PeerLane: DeadlineHandler {
     /// Queues one copy of a message, if the lane has room.
     func send(_ copy: MessageCopy) throws(LaneSendError) {
         let frame: UInt64 = try lane.send(copy.message.payload, topic: copy.message.topic)
-        messages.append(copy, frame: frame)
+        messages.add(copy, frame: frame)
         touch()
     }
 
     /// The peer's system has received every frame up to this one.
-    func sent(through frame: UInt64) {
-        for copy in messages.sent(through: frame) { copy.update(.sent) }
-        batches.sent(through: frame)
-    }
+    func sent(through frame: UInt64) { messages.sent(through: frame) }
 
     /// The peer holds the messages of every frame up to this one.
     private func acknowledged(through frame: UInt64) {
-        let copies = messages.removeAcknowledged(through: frame)
         waitingSince = nil
-        pool.counts.messagesAcknowledged += UInt64(copies.count)
-        for copy in copies { copy.confirm(detour: lane.relay?.text) }
-        batches.acknowledged(through: frame)
+        let detour: String? = lane.relay?.text
+        messages.acknowledged(through: frame) { copy in
+            pool.counts.messagesAcknowledged += 1
+            copy.confirm(detour: detour)
+        }
     }
 
     /// Takes back a copy; returns `false` if some of it was written, so that it may still arrive.
-    func withdraw(_ copy: MessageCopy) -> Bool {
-        messages.remove(copy) { lane.withdraw($0) }
-    }
+    func withdraw(_ copy: MessageCopy) -> Bool { messages.withdraw(copy, from: &lane) }
 
     // MARK: Calls
 
@@ -303,9 +298,8 @@ final class PeerLane: DeadlineHandler {
         stalled = []
         self.calls = [:]
         for call in calls { call.dropped() }
-        batches.end(lane)
         var unwritten: [MessageCopy] = []
-        for (frame, copy) in messages.removeAll() {
+        for (frame, copy) in messages.end(lane) {
             if lane.wasWritten(frame) {
                 copy.update(.failed, .unconfirmed)
             } else {
@@ -319,7 +313,7 @@ final class PeerLane: DeadlineHandler {
     ///
     /// - Returns: the messages, whose senders get their answer when all lanes have done so.
     func abandonMessages() -> [OutgoingMessage] {
-        messages.removeAll().map { frame, copy in
+        messages.end(lane).map { frame, copy in
             if copy.recipient.status == .queued {
                 copy.update(.failed, lane.wasWritten(frame) ? .unconfirmed : .stopped)
             }

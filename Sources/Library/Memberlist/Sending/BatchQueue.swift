@@ -23,7 +23,7 @@ final class BatchQueue {
     private enum Activity {
         /// Can go to any other; the queue stays here while earlier copies are on the lane.
         case idle
-        /// `LaneBatches` calls `fill(_:)` when the lane has room. Can go to idle.
+        /// `LaneMessages` calls `fill(_:)` when the lane has room. Can go to idle.
         case waitingForLane
         /// The copy before `next` is on a stream, or in a packet. Can go to idle.
         case sendingAlone
@@ -88,7 +88,7 @@ final class BatchQueue {
             }
             if let peer = node.lanes.peer(present) {
                 (self.peer, activity) = (peer, .waitingForLane)
-                peer.batches.add(self)
+                peer.messages.add(self)
                 return peer.touch()
             }
             recipient = recipient.byStream
@@ -312,7 +312,7 @@ final class BatchQueue {
                 onLane.removeLast()
                 next -= 1
             }
-            peer.batches.remove(self, keepingThrough: onLane.last?.frame ?? 0)
+            peer.messages.remove(self, keepingThrough: onLane.last?.frame ?? 0)
             peer.touch()
         }
         for position in next..<copies.count where failures[position] == nil {
