@@ -34,7 +34,8 @@ extension JSONWriter {
 
 /// Any JSON value, such as a member's metadata.
 ///
-/// Integers are exact from −2^63 to 2^64−1.
+/// Integers are exact from −2^63 to 2^64−1. A `Decoder` hides the order of keys and the spelling
+/// of numbers; the gateway must keep both, and reads a `JSONTree` instead.
 package enum JSONValue: Equatable, Sendable {
     case null
     case bool(Bool)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Journal
 import Synchronization
 import TestSupport
 import Testing
@@ -32,6 +33,25 @@ import Testing
         #expect(await task.value == nil)
         table.finishAll()
         #expect(await waits[3].next() == nil)
+    }
+}
+
+@Suite(.scoped) struct OutboxWaitsTests {
+    @Test func `a wait for room ends when a copy leaves or moves, and with the gateway`() async {
+        let waits = OutboxWaits()
+        #expect(await !waits.hasRoom(since: waits.roomVersion, within: .milliseconds(1)))
+        let changes: [(() -> Void, Bool)] = [
+            ({ waits.complete([1], as: .delivered) }, true), ({ waits.renumber(2, to: 3) }, true),
+            (waits.end, false),
+        ]
+        for (change, makesRoom) in changes {
+            let version = waits.roomVersion
+            let early = Task { await waits.hasRoom(since: version, within: .seconds(3_600)) }
+            #expect(await !waits.hasRoom(since: version, within: .milliseconds(5)))
+            change()
+            #expect(await early.value == makesRoom)
+            #expect(await waits.hasRoom(since: version, within: .seconds(3_600)) == makesRoom)
+        }
     }
 }
 

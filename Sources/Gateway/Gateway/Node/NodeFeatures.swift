@@ -193,7 +193,6 @@ final class NodeFeatures: Sendable {
     /// Answers the requests that wait for a consumer's messages or for the delivery of a message.
     func endWaits() {
         consumers?.endWaits()
-        receipts.endWaits()
         outbox?.endWaits()
     }
 }

@@ -26,6 +26,12 @@ final class EventOutbox: Sendable {
         /// Whether the journal names this outbox, or there is no journal.
         var isMarked: Bool
         var hasEnded = false
+        /// The task in `waitUntilSent`.
+        var waiter: AsyncStream<Void>.Continuation?
+
+        mutating func wakeIfSent() {
+            if waiter != nil, !queue.isSending { waiter.take()?.finish() }
+        }
     }
 
     private let access: NodeAccess
@@ -80,8 +86,15 @@ final class EventOutbox: Sendable {
         }
     }
 
-    /// Whether a member that is alive or suspect lacks events.
-    var isSending: Bool { state.withLock { $0.queue.isSending } }
+    /// Waits until no member that is alive or suspect lacks events; for one task at a time.
+    func waitUntilSent(within timeout: Duration) async {
+        let (sent, waiter) = AsyncStream<Void>.makeStream()
+        state.withLock { state in
+            state.waiter = waiter
+            state.wakeIfSent()
+        }
+        _ = await sent.next(within: timeout)
+    }
 
     /// Notes in the journal whether a member lacks events; call it after `end`.
     func saveOutcome() async {
@@ -100,6 +113,7 @@ final class EventOutbox: Sendable {
             if let former = state.unfinished.take() {
                 state.queue.append(.restarted(after: former))
             }
+            defer { state.wakeIfSent() }
             return (change(&state), state.queue.due)
         }
         for name in due { sender.wake(name, sendNext) }
@@ -121,7 +135,10 @@ final class EventOutbox: Sendable {
                 pause = min(pause * 2, Self.longestPause)
                 continue
             }
-            state.withLock { $0.queue.confirm(batch.entries.last?.number ?? 0, of: name) }
+            state.withLock { state in
+                state.queue.confirm(batch.entries.last?.number ?? 0, of: name)
+                state.wakeIfSent()
+            }
             return true
         }
         return false

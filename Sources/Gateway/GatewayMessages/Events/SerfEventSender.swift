@@ -59,8 +59,15 @@ final class SerfEventSender: Sendable {
     /// Refuses further events.
     func end() { hasEnded.store(true, ordering: .sequentiallyConsistent) }
 
+    /// Waits until gossip has carried the events; polls, because its queue reports no changes.
+    func waitUntilSent(by deadline: ContinuousClock.Instant) async {
+        while .now < deadline, await isSending {
+            guard (try? await Task.sleep(for: Self.pause)) != nil else { return }
+        }
+    }
+
     /// Whether events of this node may still wait to be gossiped.
-    var isSending: Bool {
+    private var isSending: Bool {
         get async {
             guard hasSent.load(ordering: .sequentiallyConsistent) else { return false }
             return await access.node.withSerf { serf, _ in (serf.queuedBroadcasts > 0, []) }

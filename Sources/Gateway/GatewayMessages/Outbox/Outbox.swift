@@ -26,8 +26,10 @@ package final class Outbox: Sendable {
 
     /// How long a message is kept whose request has no `ttl`.
     static let lifetime: Duration = .seconds(24 * 3_600)
-    /// How often a batch looks for room in a full outbox.
-    private static let roomInterval: Duration = .milliseconds(20)
+    /// The shortest time between two attempts to store a batch in a full outbox.
+    ///
+    /// Otherwise each delivery to any member would have the journal measure the batch again.
+    private static let retryPause: Duration = .milliseconds(20)
     /// Recipients, or messages that end, in one operation of the journal.
     private static let pageSize: Int = 1_000
 
@@ -78,7 +80,7 @@ package final class Outbox: Sendable {
 
     private func followKeys() { follower.check(delivery.wake) }
 
-    /// Answers the requests that wait for a batch, because the gateway ends.
+    /// Answers the requests that wait, because the gateway ends.
     package func endWaits() { results.waits.end() }
 
     // MARK: What waits
@@ -116,10 +118,13 @@ package final class Outbox: Sendable {
     /// - Throws: if nothing is stored.
     func post(_ order: DurableOrder) async throws(Problem) -> Stored {
         while true {
-            let before = journal.statistics.outboxMessages
+            let version: UInt64 = results.waits.roomVersion
+            let isEmpty: Bool = journal.statistics.outboxMessages == 0
             switch try await store(order) {
             case .full(let name, let held):
-                guard let end = order.waitsUntil, await hasShrunk(below: before, by: end) else {
+                // A batch that an empty outbox refuses will never fit.
+                guard let end = order.waitsUntil, !isEmpty, await hasRoom(since: version, by: end)
+                else {
                     throw .outboxFull(for: name, holding: held, reason(for: name))
                 }
             case .waiting(let numbers, let refused):
@@ -161,16 +166,11 @@ package final class Outbox: Sendable {
         }
     }
 
-    /// Waits until fewer messages wait; false if the time is over first, or the outbox is empty.
-    private func hasShrunk(below messages: Int, by deadline: Instant) async -> Bool {
-        var messages = messages
-        while messages > 0, MonotonicClock.now < deadline, !results.waits.isEnding {
-            try? await Task.sleep(for: Self.roomInterval)
-            let now = journal.statistics.outboxMessages
-            if now < messages { return true }
-            messages = now
-        }
-        return false
+    /// Waits until another attempt may succeed; false if the time is over first.
+    private func hasRoom(since version: UInt64, by deadline: Instant) async -> Bool {
+        guard MonotonicClock.now < deadline, (try? await Task.sleep(for: Self.retryPause)) != nil
+        else { return false }
+        return await results.waits.hasRoom(since: version, within: deadline - MonotonicClock.now)
     }
 
     /// Waits until no copy of a followed order waits, and returns the statuses; `nil` without one.

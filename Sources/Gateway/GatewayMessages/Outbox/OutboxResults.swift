@@ -5,7 +5,7 @@ import Journal
 import Memberlist
 import Synchronization
 
-/// Reports what has become of durable messages: to waiting batches, as receipts, and as metrics.
+/// Reports what has become of durable messages: to waiting requests, as receipts, and as metrics.
 final class OutboxResults: Sendable {
     private typealias Counts = [OutboxStatus: UInt64]
 
@@ -39,13 +39,13 @@ final class OutboxResults: Sendable {
     static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Counts copies that have failed when they were posted; the response reports them.
-    func countRefused(_ copies: Int) {
-        counts.withLock { $0[.refused, default: 0] += UInt64(copies) }
-    }
+    func countRefused(_ copies: Int) { count(copies, as: .refused) }
 
     /// Reports messages that were sent; `numbers` are those of them that did wait until then.
     func end(_ numbers: [UInt64], of messages: [OutboxMessage], as status: OutboxStatus) {
-        note(numbers, as: status)
+        count(numbers.count, as: status)
+        // A request that is woken reads its response from the receipts, so they come first.
+        defer { waits.complete(numbers, as: status) }
         // The messages of a batch have receipts only if they expire, or they would fill the log.
         let singles = messages.filter { !MessageID.isOfLine($0.message) }
         let completed = singles.isEmpty ? [] : Set(numbers)
@@ -65,15 +65,15 @@ final class OutboxResults: Sendable {
 
     /// Reports copies that have expired or were cancelled.
     func end(_ copies: [OutboxCopy], as status: OutboxStatus) {
-        note(copies.map(\.number), as: status)
+        count(copies.count, as: status)
+        defer { waits.complete(copies.map(\.number), as: status) }
         for copy in copies where status == .expired || !MessageID.isOfLine(copy.message) {
             receipts.update(copy.message, SentCopy(copy))
         }
     }
 
-    private func note(_ numbers: [UInt64], as status: OutboxStatus) {
-        counts.withLock { $0[status, default: 0] += UInt64(numbers.count) }
-        waits.complete(numbers, as: status)
+    private func count(_ copies: Int, as status: OutboxStatus) {
+        counts.withLock { $0[status, default: 0] += UInt64(copies) }
     }
 }
 

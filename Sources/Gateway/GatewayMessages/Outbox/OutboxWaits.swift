@@ -4,9 +4,10 @@ import GatewayRequests
 import Journal
 import Synchronization
 
-/// Follows the copies of durable batches whose requests wait.
+/// The requests that wait for the outbox: for the results of their copies, or for room.
 ///
 /// The copies of a batch have consecutive numbers in the outbox, so one entry follows all of them.
+/// A single message is a batch of its copies.
 final class OutboxWaits: Sendable {
     private struct Batch: Sendable {
         let numbers: Range<UInt64>
@@ -22,6 +23,14 @@ final class OutboxWaits: Sendable {
         var isEnding: Bool = false
         /// The first numbers of copies that have got another one, by that.
         var firstNumbers: [UInt64: UInt64] = [:]
+        var roomVersion: UInt64 = 0
+        var roomWaiters: WaiterTable<UInt64, Void> = WaiterTable()
+        var lastRoomWaiter: UInt64 = 0
+
+        mutating func noteRoom() {
+            roomVersion += 1
+            roomWaiters.finishAll()
+        }
 
         /// Finds the batch that has a number, by binary search.
         func index(of number: UInt64) -> Int? {
@@ -39,8 +48,8 @@ final class OutboxWaits: Sendable {
 
     private let state: Mutex<State> = Mutex(State())
 
-    /// Whether requests do not wait any more, because the gateway ends.
-    var isEnding: Bool { state.withLock { $0.isEnding } }
+    /// Grows whenever copies leave the outbox, or a recipient's share of it.
+    var roomVersion: UInt64 { state.withLock { $0.roomVersion } }
 
     /// Begins to follow copies; call it on the journal's thread, so that no result comes before.
     func add(_ numbers: Range<UInt64>, _ statuses: [OutboxStatus]) {
@@ -52,6 +61,7 @@ final class OutboxWaits: Sendable {
     /// Notes that a copy has another number; call it on the journal's thread.
     func renumber(_ former: UInt64, to number: UInt64) {
         state.withLock { state in
+            state.noteRoom()
             let first = state.firstNumbers.removeValue(forKey: former) ?? former
             if state.index(of: first) != nil { state.firstNumbers[number] = first }
         }
@@ -60,6 +70,7 @@ final class OutboxWaits: Sendable {
     /// Notes that copies wait no more.
     func complete(_ numbers: [UInt64], as status: OutboxStatus) {
         state.withLock { state in
+            state.noteRoom()
             guard !state.batches.isEmpty else { return state.firstNumbers = [:] }
             for latest in numbers {
                 let number = state.firstNumbers.removeValue(forKey: latest) ?? latest
@@ -87,11 +98,27 @@ final class OutboxWaits: Sendable {
         }
     }
 
+    /// Waits until `roomVersion` has grown; false if the time is over first, or the gateway ends.
+    func hasRoom(since version: UInt64, within timeout: Duration) async -> Bool {
+        let (key, change): (UInt64, AsyncStream<Void>?) = state.withLock { state in
+            state.lastRoomWaiter += 1
+            let key: UInt64 = state.lastRoomWaiter
+            let waits: Bool = !state.isEnding && state.roomVersion == version
+            return (key, waits ? state.roomWaiters.add(key) : nil)
+        }
+        _ = await change?.next(within: timeout)
+        return state.withLock { state in
+            state.roomWaiters.remove(key)
+            return !state.isEnding && state.roomVersion != version
+        }
+    }
+
     /// Ends every wait, now and from now on.
     func end() {
         state.withLock { state in
             state.isEnding = true
             state.waiters.finishAll()
+            state.roomWaiters.finishAll()
         }
     }
 }

@@ -50,9 +50,8 @@ package struct EventsAndQueries: Sendable {
         outbox.end()
         gossip.end()
         let end = ContinuousClock.now + Self.finishTimeout
-        while .now < end, await gossip.isSending || outbox.isSending {
-            guard (try? await Task.sleep(for: .milliseconds(10))) != nil else { break }
-        }
+        await outbox.waitUntilSent(within: Self.finishTimeout)
+        await gossip.waitUntilSent(by: end)
         await outbox.saveOutcome()
     }
 }

@@ -11,62 +11,25 @@ import Messaging
 import Reactor
 import Synchronization
 
-/// Tracks how far sent messages have come, for `GET /send/{id}`, for requests that wait, and for
-/// `receipt` events.
+/// Tracks how far sent messages have come, for `GET /send/{id}` and for `receipt` events.
 ///
 /// Any thread may use it.
 package final class DeliveryTracker: Sendable {
-    private struct State: Sendable {
-        var messages = SentMessageCache()
-        /// The requests that wait until no copy is pending, by the id of their message.
-        var waiters = WaiterTable<String, Void>()
-        /// Whether requests do not wait any more, because the gateway ends.
-        var isEnding = false
-    }
-
     private let feed: Feed
-    private let state = Mutex(State())
+    private let messages: Mutex<SentMessageCache> = Mutex(SentMessageCache())
 
     package init(feed: Feed) { self.feed = feed }
 
-    subscript(id: String) -> SentMessage? { state.withLock { $0.messages[id] } }
+    subscript(id: String) -> SentMessage? { messages.withLock { $0[id] } }
 
-    func add(_ message: SentMessage) { state.withLock { $0.messages.add(message) } }
+    func add(_ message: SentMessage) { messages.withLock { $0.add(message) } }
 
     /// Removes a message that was not sent after all.
-    func remove(_ id: String) { state.withLock { $0.messages.remove(id) } }
-
-    /// Returns when no copy of the message is pending any more, or when the time is over.
-    func wait(for id: String, atMost timeout: Duration) async {
-        let completion: AsyncStream<Void>? = state.withLock { state in
-            guard !state.isEnding, let message = state.messages[id], message.pending > 0 else {
-                return nil
-            }
-            return state.waiters.add(id)
-        }
-        guard let completion else { return }
-        _ = await completion.next(within: timeout)
-        state.withLock { _ = $0.waiters.remove(id) }
-    }
-
-    /// Ends every wait, now and from now on.
-    package func endWaits() {
-        state.withLock { state in
-            state.isEnding = true
-            state.waiters.finishAll()
-        }
-    }
+    func remove(_ id: String) { messages.withLock { $0.remove(id) } }
 
     /// Notes the new status of one copy.
     func update(_ id: String, _ index: Int, _ copy: SentCopy) {
-        let message = state.withLock { state in
-            let message = state.messages.update(id, index, copy)
-            // Counts only if a request waits: counting at each of n copies takes n² steps.
-            if state.waiters.contains(id), message?.pending == 0 {
-                state.waiters.finish(id, with: ())
-            }
-            return message
-        }
+        let message = messages.withLock { $0.update(id, index, copy) }
         if message?.publishesReceipts == true { publish(id, copy) }
     }
 
@@ -80,7 +43,7 @@ package final class DeliveryTracker: Sendable {
 
     /// Notes that the only copy of a durable message waits for another recipient.
     func readdress(_ id: String, to recipient: String) {
-        state.withLock { $0.messages.readdress(id, to: recipient) }
+        messages.withLock { $0.readdress(id, to: recipient) }
     }
 
     private func publish(_ id: String, _ copy: SentCopy) {
@@ -96,7 +59,7 @@ package final class DeliveryTracker: Sendable {
         .gauge("sends_remembered_bytes", "Approximate bytes of those results.") { $0.bytes },
     ]
 
-    package var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.messages) } }
+    package var readings: Readings { messages.withLock { Readings(Self.metrics, of: $0) } }
 }
 
 /// The newest messages that the node has sent, by their id.

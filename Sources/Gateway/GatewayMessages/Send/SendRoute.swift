@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 package import GatewayCluster
 import GatewayRequests
@@ -8,6 +9,7 @@ package import HTTPServer
 import JSONText
 import Journal
 import Memberlist
+import Reactor
 
 /// `POST /send` sends a message to one, several or all other members; `GET /send/{id}` reports what
 /// became of it.
@@ -193,12 +195,13 @@ extension SendRoute {
             if let unknown = try await outbox.unknownMembers(among: recipients) {
                 throw access.roster.problem(withUnknown: unknown)
             }
-            let order = DurableOrder(posts: [post], unnamed: unnamed, key: key) { refused in
+            var order = DurableOrder(posts: [post], unnamed: unnamed, key: key) { refused in
                 sent.failing(refused).answer(outbox)
             }
+            order.isFollowed = wait != nil
             let stored = try await self.post(order, as: sent, to: outbox)
-            guard wait != nil else { return stored.response }
-            await receipts.wait(for: id, atMost: timeout)
+            guard order.isFollowed else { return stored.response }
+            _ = await outbox.statuses(of: stored, until: MonotonicClock.now + timeout)
             return await outbox.conclude(
                 order,
                 with: receipts[id]?.answer(outbox) ?? stored.response
