@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Membership
 import Messaging
 public import Metrics
 import Wire
@@ -38,7 +39,7 @@ public struct NodeSettings: Sendable {
     ///
     /// Join addresses must then have the form `name/host`, and a ping, also one for another member,
     /// must name its target.
-    public var requireNodeNames = false
+    public var requireNodeNames: Bool = MembershipSettings.lan.requireNodeNames
 
     // MARK: Timings
 
@@ -48,16 +49,16 @@ public struct NodeSettings: Sendable {
     /// (DeadNodeReclaimTime).
     ///
     /// At most a day. With zero no node may.
-    public var deadNodeReclaimTime = Duration.zero
+    public var deadNodeReclaimTime: Duration = MembershipSettings.lan.deadNodeReclaimTime
     /// How long the node goes on looking for a member that died.
     ///
     /// Now and then it asks at the member's last address whether the member lives. So the halves of
     /// a network that was cut find each other again. At most 30 days. With zero the node never
     /// asks. memberlist has no such setting; the default is that of Serf.
-    public var reconnectTimeout = Duration.seconds(86_400)
+    public var reconnectTimeout: Duration = MembershipSettings.lan.reconnectTimeout
     /// Whether to leave out the ping over a stream when a member does not answer packets
     /// (DisableTcpPings).
-    public var disableTcpPings = false
+    public var disableTcpPings: Bool = MembershipSettings.lan.disableTcpPings
     /// The names of members that are never pinged over a stream (DisableTcpPingsForNode).
     public var disableTcpPingsForNode: Set<String> = []
 
@@ -102,7 +103,7 @@ public struct NodeSettings: Sendable {
     /// The node understands and announces all five. Version 1 pads what it encrypts, and expects
     /// every member to listen on this node's port. Features of the versions 3 to 5 are used with
     /// every member that announces them.
-    public var protocolVersion: UInt8 = 2
+    public var protocolVersion: UInt8 = MembershipSettings.lan.protocolVersion
     /// The versions of the application's own protocol (memberlist's DelegateProtocolMin,
     /// DelegateProtocolMax and DelegateProtocolVersion).
     ///
@@ -120,7 +121,7 @@ public struct NodeSettings: Sendable {
     /// The size of a packet in bytes, without the headers of IP and UDP (UDPBufferSize).
     ///
     /// At least what the node's announcement needs, at most 65,507.
-    public var udpBufferSize = 1_400
+    public var udpBufferSize: Int = MembershipSettings.lan.udpBufferSize
     /// The size of the system's buffer for received packets, at least 4,096 bytes.
     ///
     /// If the system refuses the size, the node asks for half of it, and so on.

@@ -186,14 +186,18 @@ struct Configuration: Sendable {
         }
     }
 
-    /// The changed settings that a reload applies, without those named in `refused`.
-    func reloadableChanges(from former: Configuration, except refused: Set<String>) -> [Setting] {
-        var refused: Set<String> = refused
+    /// The changed settings that a reload applies, without those of the `refused` steps.
+    func reloadableChanges(
+        from former: Configuration,
+        except refused: Set<Setting.ReloadStep>
+    ) -> [Setting] {
         // A running API goes on to speak TLS, or not to.
-        if (tls.certificate == nil) != (former.tls.certificate == nil) {
-            refused.formUnion(TLSSettings.settings.map(\.name))
+        let togglesTLS: Bool = (tls.certificate == nil) != (former.tls.certificate == nil)
+        let fixed: [String] = togglesTLS ? TLSSettings.settings.map(\.name) : []
+        return differences(from: former).filter { setting in
+            setting.reloads && !fixed.contains(setting.name)
+                && setting.reloadStep.map(refused.contains) != true
         }
-        return differences(from: former).filter { $0.reloads && !refused.contains($0.name) }
     }
 
     /// The settings whose values differ, in the order of `Setting.all`.

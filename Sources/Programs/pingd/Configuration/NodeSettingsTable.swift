@@ -47,16 +47,19 @@ enum ClusterSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("profile", \.profile, .choice("profile"))
             .help("Set of timings: lan, wan or local. (default: lan)"),
-        Setting("meta", \.tags, .list("key=value", TagMetadata.metadata)).reloadable
+        Setting("meta", \.tags, .list("key=value", TagMetadata.metadata))
+            .reloadable(by: .tags)
             .help("A tag of this node that all members see; repeatable, 512 bytes together."),
         Setting("label", \.node.label, .value("text", label, text: { _ in "" }))
             .help("Name of the cluster. Only nodes with the same label talk to each other."),
-        Setting("key", \.key, .optional(.value("base64", KeyText.key))).reloadable
+        Setting("key", \.key, .optional(.value("base64", KeyText.key)))
+            .reloadable(by: .keys)
             .help(
                 "Key that encrypts gossip: 16, 24 or 32 bytes in base64. Other users of "
                     + "the machine can see flags, so prefer --keyring."
             ),
-        Setting("keyring", \.keyring, keyring).reloadable
+        Setting("keyring", \.keyring, keyring)
+            .reloadable(by: .keys)
             .help(
                 "File with one key or a JSON array of keys, readable by its owner and group only. "
                     + "The first key encrypts, all decrypt. If the file does not exist, it is "

@@ -10,19 +10,22 @@ import TextForms
 /// The services of this node, and the host names under which clients reach all services.
 enum ServiceSettingGroup: SettingGroup {
     static let settings: [Setting] = [
-        Setting("service", \.services.definitions, .list("name=address", definitions)).reloadable
+        Setting("service", \.services.definitions, .list("name=address", definitions))
+            .reloadable(by: .services)
             .help(
                 "An application beside this node, which all nodes reach as "
                     + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
                     + "address is that of --upstream, or tcp://HOST:PORT for a program that is "
                     + "only listed."
             ),
-        Setting("service-check", \.serviceChecks, .list("name=path", checks)).reloadable
+        Setting("service-check", \.serviceChecks, .list("name=path", checks))
+            .reloadable(by: .services)
             .help(
                 "Check a service with a GET request, which must get a status below 400, like "
                     + "api=/healthz; repeatable. (default: a connection)"
             ),
-        Setting("service-check-interval", \.services.interval, .time(intervals)).reloadable
+        Setting("service-check-interval", \.services.interval, .time(intervals))
+            .reloadable(by: .services)
             .help("Time between two checks of a service. (default: 1s)"),
         Setting("service-domain", \.gateway.serviceDomains, .list("domain", domains)).reloadable
             .help(

@@ -24,6 +24,11 @@ struct Setting: Sendable {
         case list
     }
 
+    /// A step of a reload that the node can refuse; its settings then keep their values.
+    enum ReloadStep {
+        case keys, tags, services
+    }
+
     /// The name of the flag and of the key in the file.
     let name: String
     let form: Form
@@ -33,6 +38,8 @@ struct Setting: Sendable {
     private(set) var words = ""
     /// Whether SIGHUP applies a change without a restart.
     private(set) var reloads = false
+    /// `nil` if the node cannot refuse the change alone.
+    private(set) var reloadStep: ReloadStep?
     /// Whether `--check-config` attributes the default to the profile.
     private(set) var isOfProfile = false
     /// Whether the setting lists what is permitted; without the setting, everything is.
@@ -65,6 +72,7 @@ struct Setting: Sendable {
 
     func help(_ words: String) -> Setting { with { $0.words = words } }
     var reloadable: Setting { with { $0.reloads = true } }
+    func reloadable(by step: ReloadStep) -> Setting { reloadable.with { $0.reloadStep = step } }
     var ofProfile: Setting { with { $0.isOfProfile = true } }
     var permitting: Setting { with { $0.permits = true } }
 

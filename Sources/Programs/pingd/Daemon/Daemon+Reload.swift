@@ -50,22 +50,20 @@ extension Daemon {
         // The log and the service manager must not report a lockout before it has taken effect.
         await gateway.turned()
         // The node can refuse its keys and tags.
-        var refused: Set = ["key", "keyring", "meta"]
+        var refused: Set<Setting.ReloadStep> = [.keys, .tags]
         let keys = await gateway.betweenKeyChanges { [current] in
             await reloadKeys(next, insteadOf: current, readAfter: reading.keyringSaves, node)
         }
         current.keyring = keys.formerKeyring
-        if keys.isAdopted == true { refused.subtract(["key", "keyring"]) }
+        if keys.isAdopted == true { refused.remove(.keys) }
         let services: ServiceSettings = next.serviceSettings(runningAs: current)
         // Services that need the room of former tags get it at the second attempt.
         let isWaiting: Bool = gateway.replaceServices(services) != nil
         // Tags that were changed over HTTP stay, unless the configuration has other tags now.
         let hasTags: Bool? = next.tags == current.tags ? nil : await adopt(next.tags, gateway)
-        if hasTags == true { refused.remove("meta") }
+        if hasTags == true { refused.remove(.tags) }
         let hasServices: Bool = !isWaiting || adopt(services, gateway)
-        if !hasServices {
-            refused.formUnion(["service", "service-check", "service-check-interval"])
-        }
+        if !hasServices { refused.insert(.services) }
         let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }
         logReload(of: applied, wanted: next, current: current, gateway)
