@@ -299,7 +299,8 @@ let package = Package(
         .executable(name: "pingsim", targets: ["pingsim"]),
     ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+        // pingctl calls `_dumpHelp()`, which a minor release may change.
+        .package(url: "https://github.com/apple/swift-argument-parser", "1.8.2"..<"1.9.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
