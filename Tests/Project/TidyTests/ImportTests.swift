@@ -6,112 +6,96 @@ import Testing
 
 /// A target is a promise; this is what each may know.
 @Suite(.scoped) struct ImportTests {
-    /// Beside these and the standard library, a target imports nothing.
-    private static let allowed: [String: Set<String>] = [
-        "Determinism": [],
-        "TextForms": [],
-        "BoundedCollections": ["DequeModule"],
-        "JSONText": [],
-        "Wire": [],
-        "WireSecurity": ["Wire", "COpenSSL", "Glibc", "TextForms"],
-        "Membership": ["Wire", "Determinism", "TextForms"],
-        "LinkDiagnosis": ["Determinism"],
-        "Serf": ["Wire", "JSONText", "Determinism"],
-        "Messaging": [
-            "Serf", "Wire", "Determinism", "JSONText", "DequeModule", "BoundedCollections",
+    /// The folders of `Sources`, with the groups and other modules that each may import besides.
+    private static let groups: [String: Set<String>] = [
+        "Basics": ["CoreMetrics"],
+        "System": ["Basics", "Glibc"],
+        "HTTP": ["Basics", "System", "Glibc", "Logging"],
+        "Gossip": ["Basics", "System"],
+        "Library": [
+            "Basics", "Gossip", "Reactor", "Glibc", "FoundationEssentials", "Logging", "Metrics",
+            "CoreMetrics",
         ],
-        "Simulation": [
-            "Membership", "Serf", "Wire", "Determinism", "TextForms", "HeapModule", "LinkDiagnosis",
-        ],
-        "HTTP1": ["Determinism", "TextForms"],
-        "GatewayAPI": ["JSONText", "TextForms"],
-        "Findings": ["GatewayAPI", "TextForms"],
-        "DNS": ["TextForms"],
-        "ServiceRouting": ["Determinism", "TextForms"],
-        "Counting": [],
-        "PrometheusText": ["CoreMetrics"],
-        "Reactor": ["CLinux", "Glibc", "Determinism", "HeapModule"],
-        "MemberAddresses": ["Wire", "Reactor"],
-        "Journal": [
-            "CSQLite", "Reactor", "Counting", "Determinism", "DequeModule", "Glibc", "TextForms",
-        ],
-        "Memberlist": [
-            "Membership", "Serf", "Messaging", "Wire", "WireSecurity", "JSONText", "Determinism",
-            "Reactor", "Logging", "Metrics", "CoreMetrics", "Counting", "DequeModule", "Glibc",
-            "FoundationEssentials", "TextForms", "LinkDiagnosis", "MemberAddresses",
-        ],
-        "TLS": ["COpenSSL", "Reactor", "Glibc"],
-        "HTTPServer": ["HTTP1", "Reactor", "TLS", "Counting", "Determinism", "Logging", "Glibc"],
-        "HTTPClient": ["HTTP1", "Reactor", "TLS", "Determinism", "TextForms"],
         "Gateway": [
-            "Memberlist", "Messaging", "HTTPServer", "HTTPClient", "HTTP1", "GatewayAPI",
-            "JSONText", "Reactor", "TLS", "PrometheusText", "WireSecurity", "Journal",
-            "Determinism", "Serf", "Wire", "DequeModule", "FoundationEssentials", "Logging",
-            "Counting", "Glibc", "TextForms", "BoundedCollections", "LinkDiagnosis", "Inspection",
-            "DNS", "Findings",
-            "ServiceRouting",
+            "Basics", "System", "HTTP", "Gossip", "Library", "Glibc", "FoundationEssentials",
+            "Logging",
         ],
-        "Inspection": [
-            "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
-            "TextForms", "MemberAddresses", "Findings",
+        "Programs": [
+            "Basics", "System", "HTTP", "Gossip", "Library", "Gateway", "Glibc",
+            "FoundationEssentials", "Logging", "Dispatch", "ArgumentParser",
         ],
-        "YAMLText": ["CYAML"],
-        "Terminal": ["CLinux", "Glibc", "TextForms", "JSONText", "FoundationEssentials"],
-        "pingd": [
-            "Gateway", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
-            "ArgumentParser",
-            "PrometheusText", "YAMLText", "FoundationEssentials", "Logging", "Reactor", "TLS",
-            "Journal", "Terminal", "CLinux", "Determinism", "Dispatch", "Glibc", "TextForms",
-            "Inspection", "WireSecurity", "Wire", "MemberAddresses", "ServiceRouting",
-        ],
-        "pingctl": [
-            "CCurl", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText", "ArgumentParser",
-            "CWatchdog", "FoundationEssentials", "Glibc", "TextForms", "Inspection", "Reactor",
-            "Wire", "WireSecurity", "Dispatch", "MemberAddresses", "ServiceRouting",
-        ],
-        "pingsim": ["Simulation", "ArgumentParser", "Glibc", "TextForms"],
-        "Examples": ["Memberlist", "Logging", "Dispatch", "Glibc"],
     ]
 
-    /// The layers of the gateway; each may import what `Gateway` may, and the earlier ones.
+    /// What a target may import although its group may not.
+    private static let exceptions: [String: Set<String>] = [
+        "Terminal": ["FoundationEssentials"],
+        "WireSecurity": ["Glibc"],
+        "Inspection": ["TLS", "GatewayAPI", "Findings"],
+        "Examples": ["Dispatch"],
+    ]
+
+    /// The layers of the gateway; each may import the earlier ones.
     private static let layers = [
         "GatewayRequests", "GatewayCluster", "GatewayMessages", "GatewayTraffic", "GatewayHealth",
         "Gateway",
     ]
 
-    private static func imports(of target: String) -> Set<String>? {
-        if let index = layers.firstIndex(of: target) {
-            return allowed["Gateway"]?.union(layers[..<index])
-        }
-        return allowed[target]?.union(target == "pingd" ? layers : [])
+    /// The groups and targets that touch the system; a new target of another group is pure.
+    private static let impureGroups: Set = ["System", "Library", "Programs"]
+    private static let impureTargets: Set<String> = Set(layers).union([
+        "PrometheusText", "TLS", "HTTPServer", "HTTPClient", "WireSecurity", "MemberAddresses",
+        "Inspection", "Journal",
+    ])
+
+    /// Any target may import these, which touch neither sockets, files nor clocks.
+    private static let basic: Set = ["Swift", "Synchronization", "DequeModule", "HeapModule"]
+
+    private static let groupOfTarget: [String: String] = Dictionary(
+        SourceTree.files.filter { $0.path.hasPrefix("Sources/") }.map { ($0.target, $0.group) },
+        uniquingKeysWith: { first, _ in first }
+    )
+
+    private static func isPure(_ target: String) -> Bool {
+        guard let group = groupOfTarget[target] else { return false }
+        return !impureGroups.contains(group) && !impureTargets.contains(target)
     }
 
-    /// Comes with the compiler and touches neither sockets, files nor clocks.
-    private static let language: Set = ["Swift", "Synchronization"]
+    private static func allows(_ target: String, toImport module: String) -> Bool {
+        if basic.contains(module) || exceptions[target]?.contains(module) == true { return true }
+        if isPure(target), !isPure(module) { return false }
+        if let layer = layers.firstIndex(of: module) {
+            return target == "pingd" || layers[layer...].contains(target)
+        }
+        if module == "Memberlist" { return (layers + ["pingd", "Examples"]).contains(target) }
+        // The examples have only what a user of the library has.
+        if target == "Examples", groupOfTarget[module] != nil { return false }
+        guard let group = groupOfTarget[target], let allowed = groups[group] else { return false }
+        return !allowed.union([group]).isDisjoint(with: [module, groupOfTarget[module] ?? module])
+    }
 
     @Test func `a target imports what its promise allows`() {
         for file in SourceTree.sources {
-            guard let allowed = Self.imports(of: file.target) else {
-                Issue.record("\(file.path): say here what \(file.target) may import")
-                continue
-            }
-            for module in file.imports where !Self.language.contains(module) {
-                #expect(allowed.contains(module), "\(file.path) imports \(module)")
+            for module in file.imports where !Self.allows(file.target, toImport: module) {
+                Issue.record("\(file.path) imports \(module)")
             }
         }
     }
 
+    @Test(arguments: [
+        ("Membership", "Reactor"), ("HTTP1", "Glibc"), ("JSONText", "Wire"), ("Examples", "Wire"),
+        ("Memberlist", "HTTPServer"), ("GatewayCluster", "GatewayHealth"), ("pingd", "Foundation"),
+        ("pingctl", "Memberlist"),
+    ])
+    func `the rules refuse an import against the design`(target: String, module: String) {
+        #expect(!Self.allows(target, toImport: module))
+    }
+
     @Test func `the pure targets read no clock and no chance of the system`() {
-        let pure: Set = [
-            "Determinism", "JSONText", "Wire", "Membership", "Serf", "Messaging", "HTTP1",
-            "GatewayAPI", "Simulation", "DNS", "TextForms", "BoundedCollections",
-            "ServiceRouting", "LinkDiagnosis", "Findings",
-        ]
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",
             ".shuffled()", ".randomElement()", "Task {", "Task.detached", "print(",
         ]
-        for file in SourceTree.sources where pure.contains(file.target) {
+        for file in SourceTree.sources where Self.isPure(file.target) {
             let sources = file.words(among: sources)
             for (index, code) in file.code.enumerated() where !sources.isEmpty {
                 for source in sources where code.contains(source) {

@@ -88,6 +88,9 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
     var isSwift: Bool { path.hasSuffix(".swift") }
     var name: String { path.split(separator: "/").last.map(String.init) ?? path }
 
+    /// The second part of the path: `Gossip` for a file under `Sources/Gossip/Wire`.
+    var group: String { path.split(separator: "/").dropFirst().first.map(String.init) ?? "" }
+
     /// The third part of the path: `Wire` for a file under `Sources/Gossip/Wire`.
     var target: String {
         let parts = path.split(separator: "/")
