@@ -23,6 +23,11 @@ quick_build() { build_with "${quick[@]}" "$@"; }
 # the tests would build again all that scripts/demo has built without it.
 refuse_warnings() {
     local warned
+    if [[ -z $(find -H "$1" -name '*.dia' -print -quit) ]]; then
+        echo "$1 has no diagnostics of the compiler, so its warnings are not known" >&2
+        return 1
+    fi
+    # grep fails if it finds nothing. ScriptTests plant a warning, in case the format changes.
     warned=$(find -H "$1" -name '*.dia' -exec grep --text --only-matching --no-filename \
         --extended-regexp '/(Sources|Tests|scripts)/[[:alnum:]/+_-]+\.swift' {} + | sort --unique |
         while read -r file; do [[ ! -e .$file ]] || echo "  ${file#/}"; done) || true

@@ -28,6 +28,32 @@ import Testing
         #expect(refused.errors.contains("--no-such-option"))
     }
 
+    @Test(.whenAsked) func `a build with a warning, or without diagnostics, is refused`() throws {
+        let script = """
+            set -euo pipefail
+            cd "$1" && source "$0" && mkdir -p Sources/Planted
+            check() { refuse_warnings "$1" && echo accepted || echo refused; }
+            check Sources
+            echo '// swift-tools-version: 6.2
+                import PackageDescription
+                let package = Package(name: "p", targets: [.target(name: "Planted")])
+            ' > Package.swift
+            touch Sources/Planted/First.swift
+            for body in '' 'let unused = 1'; do
+                echo "func planted() { $body }" > Sources/Planted/Second.swift
+                quick_build >&2
+                check .build-quick/debug
+            done
+            """
+        let outcome = try TestProgram(installed: "bash").run(
+            ["-c", script, Repository.file("scripts/build.bash").path, Temporary.folder().path],
+            environment: ProcessInfo.processInfo.environment,
+            within: .seconds(600)
+        )
+        #expect(outcome.output == "refused\naccepted\nrefused\n", "\(outcome.errors)")
+        #expect(outcome.errors.hasSuffix("\n  Sources/Planted/Second.swift\n"))
+    }
+
     @Test func `the rules see the scripts`() {
         #expect(Self.scripts.contains("scripts/test"))
         #expect(Self.scripts.contains("scripts/packaging/deb"))
