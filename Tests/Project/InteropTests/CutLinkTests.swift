@@ -13,8 +13,11 @@ import Testing
 )
 struct CutLinkTests {
     /// Returns `a`, which has had a lane to `b`; the service of `b` and `c` is their own API.
-    private func cluster(_ flags: [String] = [], losing selector: String = "") throws -> NodeProcess
-    {
+    private func cluster(
+        _ flags: [String] = [],
+        losing selector: String = "",
+        bothWays: Bool = false
+    ) throws -> NodeProcess {
         let network = try PartedNetwork(west: 3, east: 0)
         let flags = flags + ["--no-crash-detection"]
         let a = try NodeProcess("a", flags, at: network.west[0], port: 7946)
@@ -29,6 +32,7 @@ struct CutLinkTests {
             }
         }
         try network.refuseArrivals(at: b.place, "from \(a.place.host) \(selector)")
+        if bothWays { try network.refuseArrivals(at: a.place, "from \(b.place.host)") }
         return a
     }
 
@@ -60,7 +64,8 @@ struct CutLinkTests {
     }
 
     @Test func `without a detour, a request ends early and services avoid the member`() throws {
-        let a = try cluster(["--detours", "never"])
+        // The keep-alive of `b`, after 15 s, would make `a` try the lane again.
+        let a = try cluster(["--detours", "never"], bothWays: true)
         #expect(try a.curl("/proxy/b/healthz").body.contains("call-lost"))
         for key in 0..<20 {
             _ = try a.curl("/services/api/proxy/healthz", ["--header", "Pingd-Key: \(key)"])
