@@ -39,7 +39,7 @@ import Testing
           mute) exit 4 ;;
           dies) kill -9 $$ ;;
           deaf) exec <&-; printf heard ;;
-          big) head -c 2000000 /dev/zero ;;
+          big) printf %2000000s '' ;;
         esac
         """
 

@@ -118,11 +118,11 @@ import Testing
 
     @Test func `output that cannot be written is said, and is an exit code`() throws {
         let outcome = try TestProgram(path: "/bin/sh").run([
-            "-c", #""$0" "$@" >/dev/full"#, TestProgram("pingctl").path, "--version",
+            "-c", Temporary.withFullOutput(#""$0" "$@""#), TestProgram("pingctl").path, "--version",
         ])
         #expect(outcome.status == 74)
         #expect(
-            outcome.errors.hasPrefix("pingctl: cannot write the output: no space left on device")
+            outcome.errors.hasPrefix("pingctl: cannot write the output: file too large")
         )
     }
 

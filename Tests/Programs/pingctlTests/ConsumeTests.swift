@@ -149,9 +149,9 @@ import Testing
         try node.fill(["leave", "wait", "look"])
         let note = node.folder + ".orphan"
         let script = """
-            orphan=$(cat "$0" 2>/dev/null)
+            orphan=$(cat "$0" 2>&-)
             case $(cat) in
-                leave) sleep 0.1 >/dev/null 2>&1 & echo $! > "$0" ;;
+                leave) sleep 0.1 >&- 2>&- & echo $! > "$0" ;;
                 wait) while grep -q 'State:.[RSD]' /proc/$orphan/status; do sleep 0.01; done ;;
                 look) test ! -e /proc/$orphan ;;
             esac

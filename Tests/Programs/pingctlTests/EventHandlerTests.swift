@@ -182,7 +182,7 @@ import Testing
     @Test(arguments: [SIGKILL, SIGHUP, SIGTERM])
     func `a command and its children do not outlive pingctl`(signal: Int32) throws {
         let server = try server(.held(Answer.stream([Self.opening, Self.frame(42, "web3")])))
-        let script = "cat >/dev/null; tail -f /dev/null & echo $! $PINGCTL_EVENT_NAME.; wait"
+        let script = "input=$(cat); sleep infinity & echo $! $PINGCTL_EVENT_NAME.; wait"
         let running = try TestProgram("pingctl").start(
             ["events", "--url", server.url, "--", "sh", "-c", script],
             environment: [
@@ -232,8 +232,9 @@ import Testing
             #expect(outcome.errors.contains(words), "\(outcome.errors)")
             #expect(try String(contentsOfFile: file, encoding: .utf8) == text)
         }
-        let device = try run(["--state", "/dev/null"], server, folder, command: ["true"])
-        #expect(device.errors.hasPrefix("pingctl: cannot write /dev/null: it is not a regular"))
+        let pipe = try Temporary.pipe()
+        let refused = try run(["--state", pipe], server, folder, command: ["true"])
+        #expect(refused.errors.hasPrefix("pingctl: cannot write \(pipe): it is not a regular"))
         #expect(server.requests.isEmpty)
     }
 

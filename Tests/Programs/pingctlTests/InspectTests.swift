@@ -115,8 +115,8 @@ import Wire
         (["127.0.0.1:0"], "not a gossip address"), (["http://a"], "not a gossip address"),
         (["--key", "c2hvcnQ="], "--key must be"), (["--kind", "serf", "--tls"], "over TLS"),
         (["--cidrs-allowed", "10.0.0.0/33"], "not a network"),
-        (["--keyring", "/dev/null"], "not a keyring"),
-        (["--cacert", "/dev/null"], "no certificate"),
+        (["--keyring", "EMPTY"], "not a keyring"),
+        (["--cacert", "EMPTY"], "no certificate"),
         (["--links", "--no-ping"], "not both"), (["--concurrency", "0"], "from 1 to 64"),
     ])
     func `what cannot work is refused before a member is asked`(arguments: [String], words: String)
@@ -124,6 +124,7 @@ import Wire
     {
         let server = try ScriptedServer { _, _ in }
         let address = "127.0.0.1:\(server.listener.port)"
+        let arguments = try arguments.map { $0 == "EMPTY" ? try Temporary.emptyFile() : $0 }
         let outcome = try TestProgram("pingctl").run(["inspect", address] + arguments)
         #expect(outcome.status == 64 && outcome.errors.contains(words), "\(outcome)")
         #expect(server.connections == 0)

@@ -303,10 +303,11 @@ import Testing
         #expect(outcome.status == 64, "\(outcome.errors)")
     }
 
-    @Test func `a device is no file to replace`() throws {
+    @Test func `what is not a regular file is not replaced`() throws {
+        let pipe = try Temporary.pipe()
         let server = try CannedServer(.json(Samples.twoMembers))
-        let outcome = try run(["-o", "hosts", "--file", "/dev/null"], server)
+        let outcome = try run(["-o", "hosts", "--file", pipe], server)
         #expect(outcome.status == 64)
-        #expect(FileManager.default.fileExists(atPath: "/dev/null"))
+        #expect(try TestProgram(installed: "test").run(["-p", pipe]).status == 0)
     }
 }

@@ -169,7 +169,7 @@ import Testing
         // script(1) makes the terminal that a person would sit at.
         let pingctl = try TestProgram("pingctl").path
         let outcome = try TestProgram(path: "/usr/bin/script").run(
-            ["-qec", "\(pingctl) leave --url \(server.url)", "/dev/null"],
+            ["-qec", "\(pingctl) leave --url \(server.url)", Temporary.emptyFile()],
             input: word + "\n"
         )
         #expect(outcome.status == status)
@@ -320,7 +320,7 @@ import Testing
         let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         let words = ["send", "--near", "1", "--meta", "role=a b", "--meta", "zone=1"]
         _ = try run(words + ["--text", "x"], server)
-        _ = try run(words + ["--file", "/dev/null"], server)
+        _ = try run(words + ["--file", Temporary.emptyFile()], server)
         let choice = #""to":{"near":1,"meta":{"role":"a b","zone":"1"}}}"#
         #expect(body(server.requests[0]).hasSuffix(choice))
         #expect(
@@ -338,7 +338,7 @@ import Testing
     @Test func `a message for an owner says whose`() throws {
         let server = try CannedServer(.json(Samples.delivery([("node3", nil)])))
         _ = try run(["send", "--owner", "user 42", "--text", "x"], server)
-        _ = try run(["send", "--owner", "user 42", "--file", "/dev/null"], server)
+        _ = try run(["send", "--owner", "user 42", "--file", Temporary.emptyFile()], server)
         #expect(body(server.requests[0]).hasSuffix(#""to":{"owner":"user 42"}}"#))
         #expect(server.requests[1].hasPrefix("POST /send?owner=user%2042&"))
     }

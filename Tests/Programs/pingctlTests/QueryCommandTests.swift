@@ -108,7 +108,7 @@ import Testing
         #expect(outcome.errors.hasPrefix("pingctl: no other member"))
         #expect(server.requests[0].hasPrefix("POST /events/deploy?coalesce=true HTTP/1.1\r\n"))
         #expect(server.requests[0].hasSuffix("\r\n\r\nv1.2"))
-        _ = try run(["event", "deploy", "--file", "/dev/null"], server)
+        _ = try run(["event", "deploy", "--file", Temporary.emptyFile()], server)
         #expect(server.requests[1].contains("Content-Length: 0\r\n"))
     }
 

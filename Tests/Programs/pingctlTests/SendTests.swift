@@ -56,7 +56,7 @@ import Testing
 
     @Test func `an empty file is an empty message`() throws {
         let server = try CannedServer(delivered)
-        #expect(try run(["--file", "/dev/null"], server).status == 0)
+        #expect(try run(["--file", Temporary.emptyFile()], server).status == 0)
         #expect(server.requests[0].contains("Content-Length: 0\r\n"))
     }
 
@@ -121,7 +121,7 @@ import Testing
         #expect(server.requests[0].contains("\r\nIdempotency-Key: order-17\r\n"))
         #expect(server.requests[0].contains(#""wait":"delivered""#))
         let raw = try CannedServer(delivered)
-        #expect(try run(["--file", "/dev/null", "--wait", "sent"], raw).status == 0)
+        #expect(try run(["--file", Temporary.emptyFile(), "--wait", "sent"], raw).status == 0)
         #expect(raw.requests[0].contains("&wait=sent HTTP/1.1\r\n"))
     }
 

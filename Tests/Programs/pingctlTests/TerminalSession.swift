@@ -27,7 +27,10 @@ final class TerminalSession {
         let words = variables.map { "\($0.key)='\($0.value)'" }.joined(separator: " ")
         socket = "pingctl-\(UUID().uuidString.prefix(8))"
         server = try TestProgram(path: Self.tmux)
-            .start(["-L", socket, "-f", "/dev/null", "-D"], environment: ["LC_ALL": "C.UTF-8"])
+            .start(
+                ["-L", socket, "-f", Temporary.emptyFile(), "-D"],
+                environment: ["LC_ALL": "C.UTF-8"]
+            )
         // The shell stays when the program has ended, so that what it said can be looked at.
         let begin = [
             "-N", "new-session", "-d", "-s", "s", "-x", "\(columns)", "-y", "\(rows)",

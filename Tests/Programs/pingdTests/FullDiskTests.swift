@@ -25,7 +25,7 @@ struct FullDiskTests {
         let place = try Temporary.folder().path
         let script = """
             mount --make-rprivate / && mount -t tmpfs -o size=6m tmpfs "$1" &&
-            head --bytes 3m /dev/zero > "$1/filler" && shift && exec "$@"
+            fallocate --length 3MiB "$1/filler" && shift && exec "$@"
             """
         let mounted = Place(entry: ["unshare", "--mount", "sh", "-c", script, "sh", place])
         let receiver = try NodeProcess(

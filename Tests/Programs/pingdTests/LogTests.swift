@@ -123,9 +123,9 @@ import Testing
         #expect(text.waitForEnd() == String(repeating: line + "\n", count: 200 - lost))
     }
 
-    @Test func `lines that a full disk did not take come out whole when it has room`() throws {
+    @Test func `lines that a file did not take come out whole when it takes them again`() throws {
         let file = try TemporaryFile("")
-        let descriptor = open("/dev/full", O_WRONLY)
+        let descriptor = open(file.path, O_RDONLY)
         defer { close(descriptor) }
         let losses = Losses()
         let writer = LineWriter(to: descriptor, limitBytes: 10, report: losses.add)
@@ -133,7 +133,7 @@ import Testing
             writer.write(line)
             writer.flush(within: .seconds(20))
         }
-        #expect(losses.all == [.failed(errno: ENOSPC)])
+        #expect(losses.all == [.failed(errno: EBADF)])
         let room = open(file.path, O_WRONLY)
         dup2(room, descriptor)
         close(room)
@@ -141,7 +141,7 @@ import Testing
         writer.write("three")
         writer.flush(within: .seconds(20))
         #expect(try String(contentsOfFile: file.path, encoding: .utf8) == "one\ntwo\nthree\n")
-        #expect(losses.all == [.failed(errno: ENOSPC), .dropped(1)])
+        #expect(losses.all == [.failed(errno: EBADF), .dropped(1)])
     }
 
     @Test func `a reader that goes is told of once`() {
@@ -159,7 +159,7 @@ import Testing
         }
         #expect(losses.all == [.failed(errno: EPIPE)])
         // Empties the backlog. The writer would try again, when the descriptor is another test's.
-        let nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        let nowhere = open(Temporary.path(), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         dup2(nowhere, pipe.fileHandleForWriting.fileDescriptor)
         close(nowhere)
         writer.flush(within: .seconds(20))

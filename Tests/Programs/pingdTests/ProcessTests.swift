@@ -93,10 +93,10 @@ import Testing
     @Test func `an answer that cannot be written is a failure`() throws {
         let pingd = try TestProgram("pingd").path
         let outcome = try TestProgram(path: "/bin/sh")
-            .run(["-c", "exec \"$0\" --version > /dev/full", pingd])
+            .run(["-c", Temporary.withFullOutput(#""$0" --version"#), pingd])
         #expect(outcome.status == 71)
         #expect(
-            outcome.errors == "pingd: cannot write to standard output: no space left on device\n"
+            outcome.errors == "pingd: cannot write to standard output: file too large\n"
         )
     }
 

@@ -25,7 +25,7 @@ import Testing
 
     private func ask(_ address: String, _ token: String) throws -> String {
         try TestProgram(path: "/usr/bin/curl").run([
-            "--silent", "--output", "/dev/null", "--write-out", "%{http_code}",
+            "--silent", "--output", Temporary.path(), "--write-out", "%{http_code}",
             "--header", "Authorization: Bearer \(token)",
             "http://\(address)/members?token=\(token)&x=1",
         ]).output

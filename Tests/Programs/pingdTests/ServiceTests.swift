@@ -104,8 +104,9 @@ import Testing
         _ arguments: [String]
     ) throws -> RunningProgram {
         let pingd = try TestProgram("pingd").path
+        let empty = try Temporary.emptyFile()
         let script =
-            "export LISTEN_PID=$$ LISTEN_FDS=1; exec 3<&0 </dev/null; exec \"$0\" \"$@\""
+            "export LISTEN_PID=$$ LISTEN_FDS=1; exec 3<&0 <\(empty); exec \"$0\" \"$@\""
         return try TestProgram(path: "/bin/sh").start(
             ["-c", script, pingd] + Self.loopback + arguments,
             environment: names.map { ["LISTEN_FDNAMES": $0] } ?? [:],
@@ -115,7 +116,7 @@ import Testing
 
     private func status(_ port: UInt16) throws -> String {
         try TestProgram(path: "/usr/bin/curl").run([
-            "--silent", "--output", "/dev/null", "--write-out", "%{http_code}",
+            "--silent", "--output", Temporary.path(), "--write-out", "%{http_code}",
             "http://127.0.0.1:\(port)/members",
         ]).output
     }

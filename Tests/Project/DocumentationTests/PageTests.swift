@@ -136,7 +136,7 @@ import Testing
         #expect(flaw("echo $a; ls", ["1", "tutorial.md"]) == nil)
         #expect(flaw("false") == "exit code 1:\n")
         #expect(flaw("echo no", ["yes"])?.hasPrefix("it does not say\nyes\nbut\nno\n") == true)
-        #expect(flaw("echo yes; tail -f /dev/null", ["yes", "^C"]) == nil)
+        #expect(flaw("echo yes; sleep infinity", ["yes", "^C"]) == nil)
         #expect(flaw("read -r line; echo ${line:-nothing}", ["nothing"]) == nil)
     }
 }

@@ -40,14 +40,12 @@ extension RealPrograms {
         private static func transfer(_ count: Int, through node: NodeProcess, _ folder: URL) throws
         {
             let url = node.url + "/proxy/node2/"
-            let fetched = try TestProgram(installed: "curl").at(node.place).run(
-                [
-                    "--silent", "--output", "/dev/null", "--write-out",
-                    "%{http_code} %{size_download} %{exitcode}", url + "\(count)",
-                ],
+            let script = #"curl --silent --write-out "$1" "$0" | wc --bytes"#
+            let fetched = try TestProgram(installed: "sh").at(node.place).run(
+                ["-c", script, url + "\(count)", "%{stderr}%{http_code} %{exitcode}"],
                 within: .seconds(600)
             )
-            #expect(fetched.output == "200 \(count) 0")
+            #expect(fetched == .init(status: 0, output: "\(count)\n", errors: "200 0"))
             let file = folder.appending(path: "\(count)")
             #expect(FileManager.default.createFile(atPath: file.path, contents: nil))
             // Takes no room on a disk.

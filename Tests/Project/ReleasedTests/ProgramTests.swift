@@ -144,8 +144,11 @@ import Testing
         ]
         for line in try Released.lines("exit-codes.txt") {
             let words = line.split(separator: " ", maxSplits: 1)
+            // A file of the test takes the place of the device that the record names.
+            let parts = String(words[1]).components(separatedBy: " > /dev/full")
+            let command = parts.count > 1 ? Temporary.withFullOutput(parts.joined()) : parts[0]
             let outcome = try TestProgram(path: "/bin/sh")
-                .run(["-c", String(words[1])], environment: environment)
+                .run(["-c", command], environment: environment)
             let said: Comment = "\(words[1])\n\(outcome.output)\(outcome.errors)"
             #expect("\(outcome.status)" == words[0], said)
         }

@@ -50,6 +50,18 @@ import Testing
         }
     }
 
+    /// Tests often run as root, where a program's mistake would replace the machine's device.
+    @Test func `no test uses a device file`() {
+        let devices = ["null", "full", "zero", "tty"].map { "/dev/" + $0 }
+        for file in SourceTree.tests {
+            for device in file.words(among: devices) {
+                // `ReleasedTests` cut a device out of a recorded command.
+                let lines = file.lines.filter { $0.contains(device) && !$0.contains("separatedBy") }
+                #expect(lines == [], "\(file.path): use Temporary")
+            }
+        }
+    }
+
     @Test func `a program gets no descriptor of another test`() throws {
         // Not closed on exec, so the program would keep what it got.
         let other = dup(STDERR_FILENO)

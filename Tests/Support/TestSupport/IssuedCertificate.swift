@@ -33,9 +33,11 @@ package struct IssuedCertificate: Sendable {
             try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
         }
         try write("", "index")
+        try write("", "empty")
         try write(Self.settings(folder, isAuthority: isAuthority || issuer == nil), "settings")
         try Self.run([
-            "req", "-new", "-config", "/dev/null", "-utf8", "-subj", subject, "-noenc", "-newkey",
+            "req", "-new", "-config", folder + "/empty", "-utf8", "-subj", subject, "-noenc",
+            "-newkey",
             "ec", "-pkeyopt", "ec_paramgen_curve:\(curve)", "-keyout", folder + "/key.pem", "-out",
             folder + "/request",
         ])

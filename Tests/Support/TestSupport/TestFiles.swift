@@ -21,6 +21,25 @@ package enum Temporary {
         return path
     }
 
+    /// The path of an empty file.
+    package static func emptyFile() throws -> String {
+        let path = path()
+        try Data().write(to: URL(filePath: path))
+        return path
+    }
+
+    /// The path of a named pipe, for tests of what is not a regular file.
+    package static func pipe() throws -> String {
+        let path = path()
+        guard mkfifo(path, 0o600) == 0 else { throw TestFailure("cannot make the pipe \(path)") }
+        return path
+    }
+
+    /// A line for `sh` that runs `command` with a standard output that has no room (`EFBIG`).
+    package static func withFullOutput(_ command: String) -> String {
+        "trap '' XFSZ; ulimit -f 0; \(command) > \(path())"
+    }
+
     /// An empty folder.
     package static func folder() throws -> URL {
         let folder = URL(filePath: path())

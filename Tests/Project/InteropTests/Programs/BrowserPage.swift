@@ -16,7 +16,8 @@ final class BrowserPage {
 
     init() throws {
         profile = try Temporary.folder()
-        let line = #"exec chromium "$@" 3<&0 4>&1 </dev/null >&2"#
+        let empty = try Temporary.emptyFile()
+        let line = #"exec chromium "$@" 3<&0 4>&1 <\#(empty) >&2"#
         program = try TestProgram(installed: "sh").start(
             ["-c", line, "sh", "--remote-debugging-pipe", "--hide-scrollbars"]
                 + Browser.arguments(profile.path),
