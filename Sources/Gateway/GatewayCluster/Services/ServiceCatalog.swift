@@ -153,11 +153,6 @@ package final class ServiceCatalog: Sendable {
     package func notKnown(_ name: ServiceName) -> Problem {
         isComplete ? .instancesNotKnown(name, at: unknownMembers(of: name)) : .membersNotKnown
     }
-
-    /// The instances of one member, of all services.
-    package func offers(of member: String) -> [ServiceOffer] {
-        members.first { $0.member.name == member }?.known.services.values.flatMap(\.self) ?? []
-    }
 }
 
 extension [ServiceInstance] {

@@ -15,9 +15,21 @@ extension ClusterSurvey {
                 instances[offer.name, default: []].append(member.instance(offer, seenAt: now))
             }
         }
+        let mayHaveMore: Bool = members.contains { $0.member.stamp?.listsAll == false }
         return .known(
-            instances.sorted { $0.key < $1.key }.map { ServiceFacts($0.key.text, $0.value) }
+            instances.sorted { $0.key < $1.key }.map {
+                var facts: ServiceFacts = ServiceFacts($0.key.text, $0.value)
+                facts.mayHaveMore = mayHaveMore
+                return facts
+            }
         )
+    }
+
+    /// The members whose tag is only a summary of their instances.
+    var missingRecords: MissingRecords {
+        var missing: MissingRecords = MissingRecords()
+        missing.notFetched = members.map(\.member).filter { $0.stamp != nil }.map(\.name.text)
+        return missing
     }
 }
 
@@ -36,6 +48,10 @@ extension ListedMember {
         } catch {
             return nil
         }
+    }
+
+    fileprivate var stamp: RecordStamp? {
+        state == .alive ? serviceTag.flatMap(RecordStamp.init(in:)) : nil
     }
 
     /// A table does not say since when a member is absent, so that counts from `now`.

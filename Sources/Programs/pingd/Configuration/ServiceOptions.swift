@@ -141,6 +141,6 @@ extension Setting {
             },
             text: { _ in text }
         )
-        self = Setting(option.settingName, \.serviceOptions[option], kind).reloadable
+        self = Setting(option.settingName, \.serviceOptions[option], kind).reloadable(by: .services)
     }
 }

@@ -12,7 +12,8 @@ import Wire
 /// The services of this node, and the host names under which clients reach all services.
 enum ServiceSettingGroup: SettingGroup {
     static let settings: [Setting] = [
-        Setting("service", \.services.definitions, .list("name=address", definitions)).reloadable
+        Setting("service", \.services.definitions, .list("name=address", definitions))
+            .reloadable(by: .services)
             .help(
                 "An application beside this node, which all nodes reach as "
                     + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
@@ -45,7 +46,7 @@ enum ServiceSettingGroup: SettingGroup {
             .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
         Setting(.checkTimeout, "time", default: "2s")
             .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
-        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable
+        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable(by: .services)
             .help(
                 "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
                     + "repeatable. (default: off)"
