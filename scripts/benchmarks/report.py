@@ -46,6 +46,8 @@ SHAPES: dict[str, str] = {"text": "to, text", "swapped": "text, to", "json": "to
 LINK_FAULTS = {"forgotten": "connection forgotten", "cut": "link cut", "outward": "A to B dropped",
                "backward": "B to A dropped", "dialling": "only B can dial",
                "rejected": "link rejects", "relay": "link cut, third member killed"}
+SERVERS = {"gunicorn": "gunicorn", "uvicorn": "uvicorn", "go": "Go server"}
+PLACES = {1: "one host", 3: "three hosts"}
 DISTANCES = {"unlimited": "80 ms", "limited": "80 ms, 50 Mbit/s"}
 
 
@@ -169,6 +171,21 @@ ROWS = [
         at_most=2000),
     Row("instance ten times slower, of its even share", "failover", "slow-share", "%", "haproxy",
         at_most=50),
+    Row("deploys in each of the next rows", "deploys", "count", ""),
+    *(row for server, name in SERVERS.items() for size, place in PLACES.items() for row in [
+        Row(f"{name} on {place}, requests that fail", "deploys", f"{server}-{size}-failed", "",
+            at_most=0),
+        Row("the same, all requests", "deploys", f"{server}-{size}-requests", ""),
+        Row("the same, slowest request", "deploys", f"{server}-{size}-slowest", "ms"),
+    ]),
+    Row("one of two instances answers 500, requests that fail", "errors", "failed", "%", "haproxy",
+        at_most=5),
+    Row("weights 19 and 1, share of the second", "weights", "share", "%", at_least=4, at_most=6),
+    Row("500 instances, threads (other: one)", "instances", "of-500-threads", "", "pingd",
+        "of-1-threads", ratio_at_most=1),
+    Row("500 instances, CPU per request (other: four)", "instances", "of-500-cpu", "us", "pingd",
+        "of-4-cpu", ratio_at_most=1.15),
+    Row("500 instances, CPU per second without requests", "instances", "of-500-idle", "ms"),
     *(row for fault, title in LINK_FAULTS.items() for row in link_rows(fault, title)),
     *(row for link, title in DISTANCES.items() for row in distance_rows(link, title)),
     Row("10,000 parked connections, more resident", "parked", "more", "MiB", "go", at_most=20),

@@ -22,7 +22,11 @@ compare_with_proxy() {
         "$(address /services/api/proxy/small)"
 }
 
-has_four_instances() { curl --silent "$(address /services/api)" | grep -q '"healthy":4,'; }
+has_instances() { [[ $(curl --silent "$(address /services/api)") == *"\"healthy\":$1,"* ]]; }
+
+wait_for_instances() {
+    wait_for 20 has_instances "$1" || { echo "bench: the instances are not healthy" >&2; exit 1; }
+}
 
 # run_instances KIND: four nodes beside the application.
 run_instances() {
@@ -30,7 +34,7 @@ run_instances() {
     local -x PINGD_UPSTREAM=http://127.0.0.1:$((base + application_offset))
     local -x PINGD_SERVICE=api=$PINGD_UPSTREAM
     for i in 1 2 3 4; do run "$1" "back$i" "$i" "$base"; done
-    wait_for 20 has_four_instances || { echo "bench: the instances are not healthy" >&2; exit 1; }
+    wait_for_instances 4
 }
 
 measure_services() {
@@ -42,5 +46,58 @@ measure_services() {
     compare_with_proxy few-
     fill_table
     compare_with_proxy many-
+    end_all_nodes
+}
+
+with_instances() {
+    [[ $pingd != "$release_folder"/* ]] || release_build --product pingctl >&2
+    [[ -x ${pingd%/*}/pingctl ]] || { echo "bench: $1 needs pingctl beside $pingd" >&2; exit 64; }
+    in_network instances.py "$pingd" "$goserver" "$@"
+}
+
+measure_deploys() {
+    local servers=$PWD/.build/servers
+    [[ -x $servers/bin/pip ]] || python3 -m venv "$servers"
+    "$servers/bin/pip" install --quiet --disable-pip-version-check 'gunicorn>=23,<24' \
+        'uvicorn>=0.30,<1' >&2
+    with_instances deploys "$deploys" "$servers/bin"
+}
+
+measure_errors() { with_instances errors "$errors_seconds" "$1"; }
+
+measure_weights() { with_instances weights "$weighted_requests"; }
+
+# instance_address NUMBER: an address on loopback for each instance, with the application's port.
+instance_address() {
+    echo "127.0.$((1 + $1 / 250)).$((1 + $1 % 250)):$((base + application_offset))"
+}
+
+# One node with 1, 4 and 500 instances of a service, all served by one nginx. The CPU time of a
+# request includes its share of the checks.
+measure_instances() {
+    local i count listeners='' port=$((base + application_offset)) threads before
+    local -x PINGD_SERVICE_REGISTER=127.0.0.0/8
+    for ((i = 0; i < 500; i++)); do listeners+="listen $(instance_address "$i"); "; done
+    start_nginx "$scratch/instances" "$port" / \
+        "server { listen 127.0.0.1:$port; $listeners return 200 ok; }"
+    run "$1" front 0
+    wait_ready $((base + to_http)) /readyz
+    i=0
+    for count in 1 4 500; do
+        for (( ; i < count; i++)); do
+            curl --silent --show-error --fail --output /dev/null --request PUT \
+                --json "{\"address\":\"http://$(instance_address "$i")\"}" \
+                "$(address "/services/api/instances/i$i")"
+        done
+        wait_for_instances "$count"
+        before=$(cpu_ticks "${started[1]}")
+        sleep "$members_seconds"
+        echo "of-$count-idle $((($(cpu_ticks "${started[1]}") - before) * 1000 /
+            $(getconf CLK_TCK) / members_seconds))"
+        load "${started[1]}" "of-$count-" "$members_seconds" "${wrk_members[@]}" \
+            --script scripts/benchmarks/varied.lua "$(address /services/api/proxy/orders)"
+        threads=("/proc/${started[1]}/task/"*)
+        echo "of-$count-threads ${#threads[@]}"
+    done
     end_all_nodes
 }

@@ -62,7 +62,9 @@ struct ServiceRules: Sendable {
         var all: [FindingBody] = []
         for service in services {
             let isUp: Bool = service.instances.contains { $0.health == .healthy }
-            for case var finding? in [isUp ? failures(service) : outage(service), redirects(service)] {
+            for case var finding? in [
+                isUp ? failures(service) : outage(service), redirects(service),
+            ] {
                 finding.subject = service.name
                 all.append(finding)
             }

@@ -40,6 +40,8 @@ enum PingctlError: Error, Equatable {
     case wantsToken(member: String, GatewayURL)
     /// A command that does not exist or may not be run.
     case unrunnableCommand(String)
+    /// The command of `pingctl run` could not listen at this address.
+    case cannotListen(address: String, errno: Int32)
     /// A header field that is needed for the node's own token.
     case takenField(String)
     /// `--node` for a command whose requests no node hands on.
@@ -84,7 +86,7 @@ extension PingctlError {
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
             .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
-            .notUTF8, .invalidTemplate, .unusableCredentials, .otherLines:
+            .notUTF8, .invalidTemplate, .unusableCredentials, .otherLines, .cannotListen:
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
@@ -206,6 +208,9 @@ extension PingctlError {
                 + "name; add \(ShellWord.option("--url", "\(server)"))"
         case .unrunnableCommand(let name):
             "\"\(name)\" is not a program in PATH; check its name, or write its path"
+        case .cannotListen(let address, let errno):
+            "the command cannot listen at \(address): \(SystemText.of(errno)); check --host and "
+                + "--port"
         case .takenField(let name):
             "the header \(name) has the token for pingd; use another one for the application"
         case .notRelayed:

@@ -98,7 +98,7 @@ struct PingctlCommand: ParsableCommand {
                     DoctorCommand.self, EventsCommand.self, WaitCommand.self, JoinCommand.self,
                     LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
                     RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
-                    InspectCommand.self, ServicesCommand.self,
+                    InspectCommand.self, ServicesCommand.self, RunInstanceCommand.self,
                 ]
             ),
             CommandGroup(
@@ -142,7 +142,7 @@ enum ArgumentOrder {
     ]
     /// Commands whose options belong behind the next word.
     private static let groups = [
-        "consumers", "context", "keys", "meta", "outbox", "query", "rpc", "tls",
+        "consumers", "context", "keys", "meta", "outbox", "query", "rpc", "services", "tls",
     ]
 
     /// The same arguments, with shared options that lead them moved behind the command's name.

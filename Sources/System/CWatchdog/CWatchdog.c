@@ -92,6 +92,47 @@ static void tell(pid_t message) {
     while (send(channel, &message, sizeof message, MSG_NOSIGNAL) < 0 && errno == EINTR) {}
 }
 
-void cwatchdog_add(pid_t group) { tell(group); }
+// Runs between vfork(2) and the command, with all signals blocked. Returns an error number.
+static int execute(char *const arguments[], char *const environment[], const int files[3]) {
+    if (setpgid(0, 0) != 0) return errno;
+    // If pingctl told the watchdog, it could be killed after the command's start and before that.
+    tell(getpid());
+    for (int number = 0; number < 3; number++) {
+        if (dup2(files[number], number) < 0) return errno;
+    }
+    // The command must not inherit how pingctl treats signals, except for SIGHUP under nohup(1).
+    const int caught[] = {SIGPIPE, SIGINT, SIGTERM, SIGCHLD};
+    for (size_t index = 0; index < sizeof caught / sizeof *caught; index++) {
+        signal(caught[index], SIG_DFL);
+    }
+    if (signal(SIGHUP, SIG_DFL) == SIG_IGN) signal(SIGHUP, SIG_IGN);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    execvpe(arguments[0], arguments, environment);
+    return errno;
+}
+
+pid_t cwatchdog_spawn(char *const arguments[], char *const environment[], const int files[3]) {
+    sigset_t all, former;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &former);
+    // The child shares this memory until it has become the command.
+    volatile int error = 0;
+    pid_t child = vfork();
+    if (child == 0) {
+        error = execute(arguments, environment, files);
+        _exit(127);
+    }
+    if (child < 0) error = errno;
+    if (child > 0 && error != 0) {
+        tell(-child);
+        waitpid(child, NULL, 0);
+    }
+    pthread_sigmask(SIG_SETMASK, &former, NULL);
+    return error != 0 ? -error : child;
+}
 
 void cwatchdog_remove(pid_t group) { tell(-group); }
+
+void cwatchdog_adopt_orphans(void) { prctl(PR_SET_CHILD_SUBREAPER, 1); }

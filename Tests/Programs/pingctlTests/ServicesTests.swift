@@ -17,6 +17,7 @@ import Testing
         }
         try eventually { try run("services", "api").status == 0 }
         #expect(try servers() == application.url + "\n")
+        #expect(try run("services").output.contains("REASON\n"))
         #expect(try !run("members").output.contains("pingd.svc"))
         #expect(try run("services", "drain", "api").status == 0)
         try eventually { try run("services", "api").status == 1 }
@@ -25,6 +26,39 @@ import Testing
         #expect(try run("services", "resume", "api").output.contains("healthy"))
         #expect(try run("services", "apo").errors.contains(#"the nearest name is "api""#))
         #expect(try run("members", "-o", "template={{service}}").status == 64)
+    }
+
+    @Test func `instances are added, replaced, drained one by one, and removed`() throws {
+        let (blue, green) = (try CannedServer(.json("1")), try CannedServer(.json("2")))
+        let node = try NodeProcess("web1", ["--service-register", "127.0.0.1/32"])
+        func run(_ line: String) throws -> TestProgram.Outcome {
+            let words: [String] = line.split(separator: " ").map(String.init)
+            return try TestProgram("pingctl").run(["--url", node.url, "services"] + words)
+        }
+        func wait(for rows: String) throws {
+            try eventually(rows) {
+                try run("list --columns instance,health,weight,tags").output
+                    .split(whereSeparator: \.isWhitespace).dropFirst(4).joined(separator: " ")
+                    == rows
+            }
+        }
+        #expect(try run("add api/blue \(blue.url) --weight 5 --tag a,b --tag c").status == 0)
+        let broken = try run(
+            "add api \(green.url) --check / --check-status 204 --replace --wait 1s"
+        )
+        #expect(broken.status == 1 && broken.errors.contains("replaces nothing"))
+        try wait(for: "blue healthy 5 a,b,c")
+        #expect(try run("add api/green \(green.url) --replace --ttl 1h").status == 0)
+        try wait(for: "green healthy 100 -")
+        #expect(try run("add api/blue \(blue.url)").status == 0)
+        #expect(try run("drain api/green --end-streams 1s").status == 0)
+        try wait(for: "blue healthy 100 - green draining 100 -")
+        #expect(try run("drain api/green --persist").errors.contains("--data-dir"))
+        #expect(try run("resume api/green").status == 0)
+        #expect(try run("remove api/blue").status == 0)
+        try wait(for: "green healthy 100 -")
+        #expect(try run("remove api/blue").status == 1)
+        #expect(try run("remove api").status == 64)
     }
 
     @Test(arguments: [("/services", "old does not know"), ("/nodes/old/services", "http://")])

@@ -30,7 +30,7 @@ import Testing
     private static let exceptions: [String: Set<String>] = [
         "Terminal": ["FoundationEssentials"],
         "WireSecurity": ["Glibc"],
-        "Inspection": ["TLS", "GatewayAPI", "Findings"],
+        "Inspection": ["TLS", "GatewayAPI", "Findings", "ServiceRouting"],
         "Examples": ["Dispatch"],
     ]
 

@@ -59,7 +59,12 @@ final class NodeFeatures: Sendable {
         metadata = MetadataEditor(access: access)
         records = RecordDriver(access: access)
         announcer = ServiceAnnouncer(editor: metadata, records: records)
-        localServices = LocalServices(announcer: announcer, proxy: proxy, store: parts.instances, logger: logger)
+        localServices = LocalServices(
+            announcer: announcer,
+            proxy: proxy,
+            store: parts.instances,
+            logger: logger
+        )
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(

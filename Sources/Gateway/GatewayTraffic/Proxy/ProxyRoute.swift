@@ -142,7 +142,8 @@ package struct ProxyRoute: Sendable {
         let key = request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
         // A key could lead to the wrong instance while the right one is not known yet.
         guard key == nil || access.roster.servicesSoFar.knowsMembers(of: service.name) else {
- throw access.roster.servicesSoFar.notKnown(service.name) }
+            throw access.roster.servicesSoFar.notKnown(service.name)
+        }
         return try relay(request, client, at: target, hops: 2) { head throws(Problem) in
             guard let first = traffic.begin(at: service, key: key) else {
                 throw .noHealthyInstance(service)

@@ -54,7 +54,9 @@ package struct SurveyReport: Equatable, Sendable {
         var facts: ClusterFacts = ClusterFacts(from: .outside)
         facts.gaps = unchecked
         facts.rings = .known(RingFacts(survey, earlier: earlier, confirmation))
-        if judgesServices { (facts.services, facts.missingRecords) = (survey.services, survey.missingRecords) }
+        if judgesServices {
+            (facts.services, facts.missingRecords) = (survey.services, survey.missingRecords)
+        }
         let members: MemberFindings = MemberFindings(survey, confirmation.confirmed)
         facts.views = .known(members.views)
         facts.measured =

@@ -13,6 +13,27 @@ final class ChildProcess {
     enum Ending: Equatable {
         case exited(Int32)
         case signalled(Int32)
+
+        /// Reads the status of waitpid(2).
+        init(status: Int32) {
+            let signal: Int32 = status & 0x7F
+            self = signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
+        }
+
+        /// The exit code that a shell reports.
+        var code: Int32 {
+            switch self {
+            case .exited(let code): code
+            case .signalled(let signal): 128 + signal
+            }
+        }
+
+        func sentence(about name: String) -> String {
+            switch self {
+            case .exited(let code): "\(name) ended with exit code \(code)"
+            case .signalled(let signal): "\(name) was ended by signal \(signal)"
+            }
+        }
     }
 
     /// How much of its standard error is kept, the newest.
@@ -65,7 +86,6 @@ final class ChildProcess {
             ends.append((pair[0], pair[1]))
         }
         identifier = try Self.spawn(words, variables, ends[0].read, ends[1].write, ends[2].write)
-        cwatchdog_add(identifier)
         Orphans.spare(identifier)
         for own in [ends[0].write, ends[1].read, ends[2].read] {
             _ = fcntl(own, F_SETFL, O_NONBLOCK)
@@ -106,8 +126,7 @@ final class ChildProcess {
         // Asked before the last read, so that no output is left behind.
         if ending == nil, waitpid(identifier, &status, WNOHANG) == identifier {
             cwatchdog_remove(identifier)
-            let signal = status & 0x7F
-            ending = signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
+            ending = Ending(status: status)
             Orphans.reap(after: identifier)
         }
         let room = (outputLimitBytes ?? .max - 1) - outputBytes.count + 1
@@ -169,49 +188,21 @@ final class ChildProcess {
         return name + "=" + String(String.UnicodeScalarView(scalars))
     }
 
-    private static func spawn(
+    /// Starts a process in a group of its own, with these three standard files.
+    static func spawn(
         _ words: [String],
         _ variables: [String: String],
         _ input: Int32,
         _ output: Int32,
         _ errors: Int32
     ) throws(SpawnError) -> pid_t {
-        var actions = posix_spawn_file_actions_t()
-        var attributes = posix_spawnattr_t()
-        posix_spawn_file_actions_init(&actions)
-        posix_spawnattr_init(&attributes)
-        defer {
-            posix_spawn_file_actions_destroy(&actions)
-            posix_spawnattr_destroy(&attributes)
-        }
         for descriptor in descriptors { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
-        for (from, to) in [(input, STDIN_FILENO), (output, STDOUT_FILENO), (errors, STDERR_FILENO)]
-        {
-            posix_spawn_file_actions_adddup2(&actions, from, to)
-        }
-        // The command must not inherit how this program treats signals.
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        for signal in [SIGPIPE, SIGINT, SIGTERM, SIGCHLD] { sigaddset(&signals, signal) }
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        posix_spawnattr_setpgroup(&attributes, 0)
-        let flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK
-        posix_spawnattr_setflags(&attributes, Int16(flags))
-        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-        var environment: [UnsafeMutablePointer<CChar>?] =
+        let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
+        let environment: [UnsafeMutablePointer<CChar>?] =
             variables.map { strdup(entry($0.key, $0.value)) } + [nil]
         defer { for text in arguments + environment { free(text) } }
-        var identifier: pid_t = 0
-        let code = posix_spawnp(
-            &identifier,
-            words[0],
-            &actions,
-            &attributes,
-            &arguments,
-            &environment
-        )
-        guard code == 0 else { throw SpawnError(errno: code) }
+        let identifier: pid_t = cwatchdog_spawn(arguments, environment, [input, output, errors])
+        guard identifier > 0 else { throw SpawnError(errno: -identifier) }
         return identifier
     }
 }

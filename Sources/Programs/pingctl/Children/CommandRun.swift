@@ -88,10 +88,7 @@ struct CommandRun {
             return "\(name) answers with more than \(outputLimitBytes >> 20) MiB"
         }
         if isLate { return "\(name) has not answered within \(lease.text)" }
-        return switch ending {
-        case .exited(let code): "\(name) ended with exit code \(code)"
-        case .signalled(let signal): "\(name) was ended by signal \(signal)"
-        }
+        return ending.sentence(about: name)
     }
 
     /// Why a command did not start.

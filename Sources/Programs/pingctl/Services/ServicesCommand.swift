@@ -2,22 +2,28 @@
 
 import ArgumentParser
 import GatewayAPI
+import ServiceRouting
 
 /// `pingctl services`: the applications beside the members.
 struct ServicesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "services",
-        abstract: "Shows the services of the cluster, and takes an instance out or puts it back.",
+        abstract: "Shows the services of the cluster, and changes the instances of a node.",
         discussion: """
-            A member has a service if its pingd has --service NAME=ADDRESS.
+            A member has a service if its pingd has --service NAME=ADDRESS, or if an instance \
+            was registered there with pingctl services add or pingctl run.
 
             EXAMPLES
               pingctl services
               pingctl services api
               pingctl services drain api
               pingctl services resume api
+              pingctl services add api/v2 http://127.0.0.1:3002 --replace
             """,
-        subcommands: [ListServicesCommand.self, DrainCommand.self, ResumeCommand.self],
+        subcommands: [
+            ListServicesCommand.self, DrainCommand.self, ResumeCommand.self,
+            AddInstanceCommand.self, RemoveInstanceCommand.self,
+        ],
         defaultSubcommand: ListServicesCommand.self
     )
 }
@@ -29,7 +35,8 @@ struct ListServicesCommand: NodeCommand {
         abstract: "Shows the instances of all services, or of one.",
         discussion: """
             ADDRESS is where other machines reach the application without the proxy. If you name \
-            a service and it has no healthy instance, the exit code is 1.
+            a service and it has no healthy instance, the exit code is 1. INSTANCE, WEIGHT, TAGS \
+            and NOTE appear if an instance has any of them, and with -o wide.
 
             EXAMPLES
               pingctl services list
@@ -66,133 +73,50 @@ struct ListServicesCommand: NodeCommand {
     }
 }
 
-/// `pingctl services drain`: POST /services/{name}/drain.
-struct DrainCommand: NodeCommand {
-    static let configuration = CommandConfiguration(
-        name: "drain",
-        abstract: "Takes the node's instance of a service out, and waits for its open requests.",
-        discussion: """
-            The instance stays out until pingctl services resume, or until pingd restarts. If \
-            requests are still open after --wait, the exit code is 2.
-
-            EXAMPLES
-              pingctl services drain api
-              pingctl services drain api --wait 2m
-            """
-    )
-
-    @Argument(help: ArgumentHelp("Name of the service.", valueName: "service"))
-    var name: String
-
-    @Option(
-        help: ArgumentHelp(
-            "How long to wait for open requests. (default: 30s)",
-            valueName: "duration"
-        ),
-        transform: DurationText.positive
-    )
-    var wait: Duration = .seconds(30)
-
-    @OptionGroup(title: "Output")
-    var output: OutputOptions
-
-    @OptionGroup(title: "Connection")
-    var connection: ConnectionOptions
-
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let body = try InstanceTable.change(name, "drain", wait, node, session)
-        guard body.instance.health == "draining" else {
-            session.console.complain("the instance was put back while it was draining")
-            return .no
-        }
-        guard body.open > 0 else { return .done }
-        let requests = body.open == 1 ? "1 request is" : "\(body.open) requests are"
-        session.console.complain("\(requests) still open after \(wait.text)")
-        return .partly
-    }
-}
-
-/// `pingctl services resume`: POST /services/{name}/resume.
-struct ResumeCommand: NodeCommand {
-    static let configuration = CommandConfiguration(
-        name: "resume",
-        abstract: "Puts the node's instance of a service back, and waits until it is healthy.",
-        discussion: """
-            The instance gets requests as soon as it passes its check. If it is not healthy after \
-            --wait, it stays resumed, and the exit code is 2.
-
-            EXAMPLES
-              pingctl services resume api
-            """
-    )
-
-    @Argument(help: ArgumentHelp("Name of the service.", valueName: "service"))
-    var name: String
-
-    @Option(
-        help: ArgumentHelp(
-            "How long to wait for a good check. (default: 30s)",
-            valueName: "duration"
-        ),
-        transform: DurationText.positive
-    )
-    var wait: Duration = .seconds(30)
-
-    @OptionGroup(title: "Output")
-    var output: OutputOptions
-
-    @OptionGroup(title: "Connection")
-    var connection: ConnectionOptions
-
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let health = try InstanceTable.change(name, "resume", wait, node, session).instance.health
-        guard health != "healthy" else { return .done }
-        guard health != "draining" else {
-            session.console.complain("the instance was taken out again")
-            return .no
-        }
-        session.console.complain("the instance is resumed, but not healthy after \(wait.text)")
-        return .partly
-    }
-}
-
 /// Instances as rows for people.
-private enum InstanceTable {
-    static func text(_ services: [ServiceBody], _ console: Console) -> String {
-        let rows: [[Table.Cell]] = services.flatMap { service in
-            service.instances.map { instance in
-                [
-                    "\(service.name)", "\(instance.member)", "\(instance.health)",
-                    Table.Cell(time: instance.since), "\(instance.address ?? "")",
-                    "\(instance.reason ?? "")",
-                ]
-            }
-        }
-        return console.table(["SERVICE", "MEMBER", "HEALTH", "SINCE", "ADDRESS", "REASON"], rows)
+enum InstanceTable {
+    private static let header: [String] = [
+        "SERVICE", "MEMBER", "HEALTH", "SINCE", "ADDRESS", "REASON", "INSTANCE", "WEIGHT", "TAGS",
+        "NOTE",
+    ]
+    private static let basicColumns: Int = 6
+
+    static func text(_ instances: [InstanceBody], of service: String, _ console: Console) -> String
+    {
+        text([ServiceBody(name: service, healthy: 0, instances: instances)], console)
     }
 
-    /// Drains or resumes the node's instance, and shows it.
-    static func change(
-        _ name: String,
-        _ action: String,
-        _ wait: Duration,
-        _ node: GatewayClient,
-        _ session: CommandContext
-    ) throws(PingctlError) -> DrainBody {
-        let target = "/services/\(PercentEncoding.encode(name))/\(action)?timeout=\(wait.text)"
-        let answer = try node.askRecent(
-            target,
-            uploading: .nothing,
-            for: DrainBody.self,
-            // The node then needs up to a second to tell the members.
-            waiting: wait + .seconds(1)
+    static func text(_ services: [ServiceBody], _ console: Console) -> String {
+        let hasAll: Bool =
+            console.layout.isWide || !console.layout.columns.isEmpty
+            || services.contains { $0.instances.contains(where: hasDetails) }
+        let count: Int = hasAll ? header.count : basicColumns
+        let rows: [[Table.Cell]] = services.flatMap { service in
+            service.instances.map { Array(row($0, of: service.name).prefix(count)) }
+        }
+        // A narrow terminal does without empty columns, and then without SINCE and ADDRESS.
+        let empty: [Int] = (0..<count).filter { column in rows.allSatisfy { $0[column] == "" } }
+        return console.table(
+            Array(header.prefix(count)),
+            dispensable: hasAll ? empty + [3, 4] : [],
+            rows
         )
-        let service = ServiceBody(
-            name: answer.body.service,
-            healthy: 0,
-            instances: [answer.body.instance]
-        )
-        session.show(answer.bytes) { text([service], session.console) }
-        return answer.body
+    }
+
+    private static func hasDetails(_ instance: InstanceBody) -> Bool {
+        instance.id != nil || instance.note != nil || instance.tags?.isEmpty == false
+            || ![nil, ServiceOffer.standardWeight].contains(instance.weight)
+    }
+
+    private static func row(_ instance: InstanceBody, of service: String) -> [Table.Cell] {
+        let rest: [String?] = [
+            instance.address, instance.reason, instance.id, instance.weight?.description,
+            instance.tags?.joined(separator: ","), instance.note,
+        ]
+        let first: [Table.Cell] = [
+            "\(service)", "\(instance.member)", "\(instance.health)",
+            Table.Cell(time: instance.since),
+        ]
+        return first + rest.map { Table.Cell($0 ?? "") }
     }
 }

@@ -40,6 +40,7 @@ enum CommandSynonyms {
     /// What to do instead of a command that pingctl has under no name.
     private static let advice = [
         "agent": "the node is another program, see pingd --help",
+        "deploy": "to start a new version of a service, use pingctl run --replace",
         "exec": "to run a command on other members, serve it there with pingctl rpc serve",
         "kv": "pingd has no key/value store; for small values use pingctl meta set KEY=VALUE",
         "reload": "to reload the settings, use systemctl reload pingd",

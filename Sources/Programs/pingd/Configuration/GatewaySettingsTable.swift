@@ -132,11 +132,13 @@ enum HTTPLimitSettings: SettingGroup {
 /// The application beside this node, and what other members may ask of it.
 enum ApplicationSettings: SettingGroup {
     static let settings: [Setting] = [
-        Setting("upstream", \.proxy.upstream, .optional(.value("address", upstream))).reloadable(by: .services)
-            .help(
-                "The application beside this node, which other nodes reach as "
-                    + "/proxy/NAME/…: http://HOST:PORT, https://HOST:PORT or unix:/PATH."
-            ),
+        Setting("upstream", \.proxy.upstream, .optional(.value("address", upstream))).reloadable(
+            by: .services
+        )
+        .help(
+            "The application beside this node, which other nodes reach as "
+                + "/proxy/NAME/…: http://HOST:PORT, https://HOST:PORT or unix:/PATH."
+        ),
         Setting("upstream-ca", \.upstreamAuthorities, .certificates)
             .help(
                 "File of certificates to trust for an https:// application. (default: the system's)"

@@ -46,11 +46,13 @@ enum ServiceSettingGroup: SettingGroup {
             .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
         Setting(.checkTimeout, "time", default: "2s")
             .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
-        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable(by: .services)
-            .help(
-                "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
-                    + "repeatable. (default: off)"
-            ),
+        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable(
+            by: .services
+        )
+        .help(
+            "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
+                + "repeatable. (default: off)"
+        ),
         Setting("service-domain", \.gateway.serviceDomains, .list("domain", domains)).reloadable
             .help(
                 "On --proxy-listen, the host NAME.DOMAIN leads to the service NAME, as "

@@ -11,10 +11,14 @@
 /// Starts the watchdog, unless it runs already. Returns 0, or an error number.
 int cwatchdog_start(void);
 
-/// Has the group killed when this process ends.
-void cwatchdog_add(pid_t group);
+/// Starts a command with these standard files, in a new group that is killed when this process
+/// ends. Returns its process id, or a negative error number.
+pid_t cwatchdog_spawn(char *const arguments[], char *const environment[], const int files[3]);
 
-/// Takes that back, because the system may give the number to another process.
+/// Spares the group, because the system may give the number to another process.
 void cwatchdog_remove(pid_t group);
+
+/// Makes this process the parent of the processes that its commands leave behind.
+void cwatchdog_adopt_orphans(void);
 
 #endif

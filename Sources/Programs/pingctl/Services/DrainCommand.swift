@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+
+/// `pingctl services drain`: POST /services/{name}/drain.
+struct DrainCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "drain",
+        abstract: "Takes the node's instances of a service out, and waits for open requests.",
+        discussion: """
+            The instance stays out until pingctl services resume, or until pingd restarts. If \
+            requests are still open after --wait, the exit code is 2.
+
+            EXAMPLES
+              pingctl services drain api
+              pingctl services drain api --wait 1m
+              pingctl services drain api/blue --persist --end-streams 10s
+            """
+    )
+
+    @Argument(
+        help: ArgumentHelp("Name of the service, or NAME/ID of one instance.", valueName: "service")
+    )
+    var name: InstanceName
+
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for open requests. (default: 30s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var wait: Duration = .seconds(30)
+
+    @Flag(help: "Stay out also after a restart of pingd, which needs --data-dir for that.")
+    var persist: Bool = false
+
+    @Option(
+        help: ArgumentHelp(
+            "End WebSockets and other streams after this time. (default: never)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var endStreams: Duration?
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let query = QueryText(["persist": persist ? "true" : nil, "endStreams": endStreams?.text])
+        let body: DrainBody = try node.change(name, "drain", query, wait, session)
+        guard body.instance.health == "draining" else {
+            session.console.complain("the instance was put back while it was draining")
+            return .no
+        }
+        guard body.open > 0 else { return .done }
+        session.console.complain(Self.sentence(open: body.open, after: wait))
+        return .partly
+    }
+
+    static func sentence(open: Int, after wait: Duration) -> String {
+        (open == 1 ? "1 request is" : "\(open) requests are") + " still open after \(wait.text)"
+    }
+}
+
+/// `pingctl services resume`: POST /services/{name}/resume.
+struct ResumeCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "resume",
+        abstract: "Puts the node's instances of a service back, and waits until they are healthy.",
+        discussion: """
+            The instance gets requests as soon as it passes its check. If it is not healthy after \
+            --wait, it stays resumed, and the exit code is 2.
+
+            EXAMPLES
+              pingctl services resume api
+              pingctl services resume api/blue
+            """
+    )
+
+    @Argument(
+        help: ArgumentHelp("Name of the service, or NAME/ID of one instance.", valueName: "service")
+    )
+    var name: InstanceName
+
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for a good check. (default: 30s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var wait: Duration = .seconds(30)
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let health = try node.change(name, "resume", QueryText(), wait, session).instance.health
+        guard health != "healthy" else { return .done }
+        guard health != "draining" else {
+            session.console.complain("the instance was taken out again")
+            return .no
+        }
+        session.console.complain("the instance is resumed, but not healthy after \(wait.text)")
+        return .partly
+    }
+}
+
+extension GatewayClient {
+    /// Drains or resumes instances of the node, and shows them.
+    fileprivate func change(
+        _ name: InstanceName,
+        _ action: String,
+        _ query: QueryText,
+        _ wait: Duration,
+        _ session: CommandContext
+    ) throws(PingctlError) -> DrainBody {
+        var query: QueryText = query
+        query.append("timeout", wait.text)
+        if let id = name.id { query.append("instance", id) }
+        let answer: DecodedReply<DrainBody> = try askRecent(
+            "\(name.servicePath)/\(action)\(query.text)",
+            uploading: .nothing,
+            for: DrainBody.self,
+            waiting: wait + Self.announcementTime
+        )
+        let body: DrainBody = answer.body
+        session.show(answer.bytes) {
+            InstanceTable.text(body.instances ?? [body.instance], of: body.service, session.console)
+        }
+        return body
+    }
+}

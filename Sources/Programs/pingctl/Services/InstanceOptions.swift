@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+import JSONText
+import ServiceRouting
+
+/// Describes an instance to its node, for `pingctl run` and `pingctl services add`.
+struct InstanceOptions: ParsableArguments {
+    @Flag(help: "Once it is healthy, drain the node's older instances of the service.")
+    var replace: Bool = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Its share of the requests, relative to other instances; 1 to 10000. (default: 100)",
+            valueName: "number"
+        )
+    )
+    var weight: Int?
+
+    @Option(
+        name: [.customLong("tag"), .customLong("tags")],
+        help: ArgumentHelp("A label, such as its version; repeatable.", valueName: "text")
+    )
+    var tagLists: [String] = []
+
+    @Option(
+        help: ArgumentHelp("The most connections that the node opens to it.", valueName: "number")
+    )
+    var connections: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "In a drain, end WebSockets and other streams after this time. (default: 15s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var endStreams: Duration?
+
+    @Option(
+        help: ArgumentHelp(
+            "Path or URL that the node checks. Without it, GET / must get a status below 500 once.",
+            valueName: "path"
+        )
+    )
+    var check: String?
+
+    @Option(help: ArgumentHelp("Host header of the check.", valueName: "host"))
+    var checkHost: String?
+
+    @Option(
+        help: ArgumentHelp("How long a check may take. (default: 2s)", valueName: "duration"),
+        transform: DurationText.positive
+    )
+    var checkTimeout: Duration?
+
+    @Option(
+        help: ArgumentHelp("Time between checks. (default: 1s)", valueName: "duration"),
+        transform: DurationText.positive
+    )
+    var checkInterval: Duration?
+
+    @Option(
+        help: ArgumentHelp(
+            "Statuses that pass the check, such as 200-299,401. (default: all below 400)",
+            valueName: "list"
+        )
+    )
+    var checkStatus: String?
+
+    private var tags: [String] { tagLists.flatMap { $0.split(separator: ",") }.map(String.init) }
+
+    func validate() throws {
+        if let weight, !ServiceOffer.weights.contains(weight) {
+            throw ValidationError("--weight must be 1 to \(ServiceOffer.weights.upperBound)")
+        }
+        guard tags.count <= ServiceOffer.tagLimit, tags.allSatisfy(ServiceOffer.isTag) else {
+            throw ValidationError(
+                "use up to \(ServiceOffer.tagLimit) tags, of 1 to 63 visible ASCII characters each"
+            )
+        }
+    }
+
+    /// The body of `PUT /services/{name}/instances/{id}`.
+    func body(address: String, ttl: Duration?, replacing: Bool) -> [UInt8] {
+        JSONWriter.object { json in
+            json.member("address", address)
+            json.member("weight", weight)
+            if !tags.isEmpty { json.member("tags", tags) }
+            json.member("connections", connections)
+            json.member("ttl", ttl?.text)
+            if replacing { json.member("replace", true) }
+            json.member("endStreams", endStreams?.text)
+            json.member("check", check)
+            json.member("checkHost", checkHost)
+            json.member("checkTimeout", checkTimeout?.text)
+            json.member("checkInterval", checkInterval?.text)
+            json.member("checkStatus", checkStatus)
+        }
+    }
+}
+
+/// `NAME` or `NAME/ID`, as in the settings of pingd.
+struct InstanceName: CustomStringConvertible {
+    let service: String
+    var id: String?
+
+    var description: String { id.map { "\(service)/\($0)" } ?? service }
+    var servicePath: String { "/services/" + PercentEncoding.encode(service) }
+    var path: String {
+        servicePath + "/instances/" + PercentEncoding.encode(id ?? InstanceID.standard.text)
+    }
+}
+
+extension InstanceName: ExpressibleByArgument {
+    init?(argument: String) {
+        let parts: [Substring] = argument.split(
+            separator: "/",
+            maxSplits: 1,
+            omittingEmptySubsequences: false
+        )
+        self.init(service: String(parts[0]), id: parts.dropFirst().first.map(String.init))
+        if let id, InstanceID(id) == nil { return nil }
+    }
+}
+
+/// The requests about one registered instance.
+extension GatewayClient {
+    /// How long a node may need to tell the members of a change, after the wait that it was given.
+    static let announcementTime: Duration = .seconds(1)
+
+    /// Registers or renews the instance; the node waits up to `wait` until it is settled.
+    func register(
+        _ name: InstanceName,
+        _ body: [UInt8],
+        wait: Duration
+    ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
+        try askRecent(
+            name.path + QueryText(["timeout": wait > .zero ? wait.text : nil]).text,
+            method: "PUT",
+            uploading: .json(body),
+            for: OwnInstanceBody.self,
+            waiting: wait + Self.announcementTime
+        )
+    }
+
+    /// Drains and removes the instance; the node waits up to `wait` for open requests.
+    func remove(
+        _ name: InstanceName,
+        wait: Duration,
+        endStreams: Duration?
+    ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
+        try askRecent(
+            name.path + QueryText(["timeout": wait.text, "endStreams": endStreams?.text]).text,
+            method: "DELETE",
+            for: OwnInstanceBody.self,
+            waiting: wait + Self.announcementTime
+        )
+    }
+}
+
+extension OwnInstanceBody {
+    /// Whether the instance gets requests at its latest address.
+    var isServing: Bool { instance.health == "healthy" && nextTarget == nil }
+
+    /// Why the instance does not serve, as a sentence of the node.
+    var obstacle: String { checkFailure ?? instance.reason ?? "No check has ended yet." }
+}

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+import Glibc
+import Reactor
+import ServiceRouting
+
+/// `pingctl run`: a command as an instance of a service, from its start to its end.
+struct RunInstanceCommand: GatewayCommand {
+    static let configuration = CommandConfiguration(
+        name: "run",
+        abstract: "Runs a command as an instance of a service, and drains it before it stops.",
+        discussion: """
+            The command must listen on the port in the variable PORT, which also replaces {port} \
+            in its arguments. pingctl keeps it registered, also if the node starts later or \
+            restarts. pingd must allow that with --service-register 127.0.0.1/32.
+
+            With --replace, the node's older instances drain once this one is healthy, and their \
+            pingctl run ends with exit code 0. A command that is not healthy after --wait replaces \
+            nothing and is stopped; the exit code is 1.
+
+            Ctrl-C or SIGTERM drains the instance, and then sends the command SIGTERM. A second \
+            one kills it at once. The exit code is the command's, or 0 if that SIGTERM ended it.
+
+            EXAMPLES
+              pingctl run --service api -- gunicorn app:app
+              pingctl run --service api --replace -- uvicorn app:app --port {port}
+              pingctl run --service api --weight 5 --tag canary --check /up -- ./server
+            """
+    )
+
+    @Option(help: ArgumentHelp("Name of the service.", valueName: "name"))
+    var service: String
+
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command")
+    )
+    var command: [String] = []
+
+    @Option(
+        help: ArgumentHelp("IP address at which the node reaches the command.", valueName: "ip")
+    )
+    var host: String = "127.0.0.1"
+
+    @Option(help: ArgumentHelp("Port of the command. (default: a free one)", valueName: "number"))
+    var port: UInt16?
+
+    @Option(help: "What the command speaks: http, https or tcp.")
+    var scheme: String = "http"
+
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for a good check. (default: 1m)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var wait: Duration = .seconds(60)
+
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for open requests before SIGTERM, up to 1m. (default: 30s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var drainTimeout: Duration = .seconds(30)
+
+    @Option(
+        help: ArgumentHelp(
+            "Kill the command this long after SIGTERM. (default: 30s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var killAfter: Duration = .seconds(30)
+
+    @Option(
+        help: ArgumentHelp(
+            "How long the node keeps the instance if pingctl is killed. (default: 15s)",
+            valueName: "duration"
+        ),
+        transform: DurationText.positive
+    )
+    var ttl: Duration = .seconds(15)
+
+    @OptionGroup(title: "Instance")
+    var instance: InstanceOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    /// The longest that a node holds a request.
+    private static let longestDrain: Duration = .seconds(60)
+
+    func validate() throws {
+        guard !command.isEmpty else {
+            throw ValidationError(
+                "write the command after --, as in: run --service api -- ./server"
+            )
+        }
+        guard ServiceName(service) != nil else {
+            throw ValidationError("--service must be 1 to 63 letters, digits and hyphens")
+        }
+        guard SocketAddress(literal: host, port: 0) != nil else {
+            throw ValidationError("--host must be an IP address of this machine")
+        }
+        guard ServiceOffer.Scheme(rawValue: scheme) != nil else {
+            throw ValidationError("--scheme must be http, https or tcp")
+        }
+        guard drainTimeout <= Self.longestDrain else {
+            throw ValidationError("--drain-timeout must be at most \(Self.longestDrain.text)")
+        }
+    }
+
+    func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try CommandRun.check(command[0], path: session.environment["PATH"])
+        let node: GatewayClient = try connection.client(environment: session.environment)
+        let address: SocketAddress = try unusedAddress()
+        var registration = RunRegistration(self, at: address, node, session.console)
+        // Before the command starts, so that a refusal starts nothing.
+        _ = try registration.renew()
+        Self.watchSignals(in: node.pool)
+        var variables: [String: String] = session.environment
+        variables["PORT"] = "\(address.port)"
+        variables["PINGCTL_INSTANCE"] = "\(registration.name)"
+        let words: [String] = command.map { $0.replacing("{port}", with: "\(address.port)") }
+        let server: ServerProcess
+        do {
+            server = try ServerProcess(words, variables: variables)
+        } catch {
+            registration.remove()
+            session.console.complain(CommandRun.sentence(of: error, command[0]))
+            return .usage
+        }
+        let reason: StopReason = supervise(server, &registration, node.pool)
+        registration.remove()
+        let (ending, wasKilled) = server.stop(within: killAfter)
+        if wasKilled {
+            session.console.complain(
+                "\(command[0]) was killed \(killAfter.text) after SIGTERM (--kill-after)"
+            )
+        }
+        Glibc.exit(try conclude(reason, ending, registration, session.console))
+    }
+
+    /// Refuses a port that is in use, where the old version would pass the new one's check.
+    private func unusedAddress() throws(PingctlError) -> SocketAddress {
+        guard let wanted = SocketAddress(literal: host, port: port ?? 0) else {
+            throw .cannotListen(address: host, errno: EINVAL)
+        }
+        do {
+            return try ListeningSocket.unusedAddress(wanted)
+        } catch {
+            throw .cannotListen(address: port == nil ? host : "\(wanted)", errno: error.code)
+        }
+    }
+
+    private static func watchSignals(in pool: TransferPool) {
+        // A log that has lost its reader must not end pingctl without a drain.
+        signal(SIGPIPE, SIG_IGN)
+        // SIGHUP stays ignored under nohup(1); `nil` is SIG_DFL.
+        let hangup: [Int32] = signal(SIGHUP, SIG_IGN) == nil ? [SIGHUP] : []
+        pool.signals = Signals.watch([SIGINT, SIGTERM, SIGCHLD] + hangup)
+    }
+
+    private func supervise(
+        _ server: ServerProcess,
+        _ registration: inout RunRegistration,
+        _ pool: TransferPool
+    ) -> StopReason {
+        do throws(PingctlError) {
+            while !Signals.haveInterrupted {
+                if server.hasEnded() { return .ended }
+                if registration.nextDeadline > .now {
+                    try pool.turn(until: registration.nextDeadline)
+                } else if let reason = try registration.renew() {
+                    return reason
+                }
+            }
+            return .interrupted
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    /// Says why pingctl ends, after the command's last output, and returns the exit code.
+    private func conclude(
+        _ reason: StopReason,
+        _ ending: ChildProcess.Ending,
+        _ registration: RunRegistration,
+        _ console: Console
+    ) throws(PingctlError) -> Int32 {
+        let unreplaced: String = instance.replace ? ", and has replaced nothing" : ""
+        switch reason {
+        case .failed(let error): throw error
+        case .interrupted: return ending.code == 128 + SIGTERM ? 0 : ending.code
+        case .replaced(let successor):
+            console.complain("\(registration.name) was replaced by \(successor)")
+            // After another code, a supervisor would start the old version again.
+            return 0
+        case .unhealthy(let obstacle):
+            console.complain(
+                "\(command[0]) was not healthy at \(registration.address) after \(wait.text) "
+                    + "(--wait)\(unreplaced): \(obstacle)"
+            )
+            return ExitStatus.no.rawValue
+        case .ended:
+            let early: String = registration.hasServed ? "" : " before it was healthy" + unreplaced
+            console.complain(ending.sentence(about: command[0]) + early)
+            return ending.code
+        }
+    }
+}
+
+/// Why `pingctl run` ends.
+enum StopReason {
+    /// The command has ended by itself.
+    case ended
+    case interrupted
+    case replaced(by: String)
+    /// No check has passed in time; with the node's sentence about the last one.
+    case unhealthy(String)
+    case failed(PingctlError)
+}
