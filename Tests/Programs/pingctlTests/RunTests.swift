@@ -8,7 +8,7 @@ import Testing
 @Suite(.scoped) struct RunTests {
     private static let allowing: [String] = ["--service-register", "127.0.0.1/32"]
     private static let path: [String: String] = ["PATH": TestProgram.searchPath]
-    /// Responds with its argument, to `/held` only after a line of input. SIGTERM ends it at once.
+    /// Responds with its argument, to `/held` only after a line of input; SIGTERM ends it at once.
     private static let application: String = """
         import http.server, os, sys
         class Handler(http.server.BaseHTTPRequestHandler):

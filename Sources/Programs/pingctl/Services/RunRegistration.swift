@@ -4,7 +4,7 @@ import GatewayAPI
 import Glibc
 import Reactor
 
-/// Keeps the instance of `pingctl run` registered. Call `renew` at each `nextDeadline`.
+/// Keeps the instance of `pingctl run` registered; call `renew` at each `nextDeadline`.
 ///
 /// A node replaces the instances that were registered earlier. After its restart, runs come back
 /// in any order. So a run asks to replace only once, and only if no later run was there before it.
