@@ -14,6 +14,7 @@ import Testing
 @testable import GatewayCluster
 @testable import GatewayMessages
 @testable import GatewayRequests
+@testable import GatewayTraffic
 @testable import Memberlist
 
 /// `openapi.yaml` and the gateway agree.

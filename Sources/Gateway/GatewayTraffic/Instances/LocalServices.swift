@@ -160,7 +160,9 @@ package final class LocalServices: Sendable {
         store?.save(table)
         (state.table, state.announced, state.settings) = (table, offers, settings)
         for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
-        if let expiry = table.all.compactMap(\.expiry).min() { advance(at: expiry) }
+        // An overtaken alarm sleeps on, so distant ones would pile up.
+        guard let expiry = table.all.compactMap(\.expiry).min() else { return }
+        advance(at: min(expiry, now + .seconds(30)))
     }
 
     // MARK: Waiting

@@ -60,6 +60,7 @@ struct ListServicesCommand: NodeCommand {
             session.show(answer.bytes, listing: "services") {
                 InstanceTable.text(answer.body.services, session.console)
             }
+            Self.report(answer.body.notKnown, session.console)
             return .done
         }
         let answer = try node.askRecent(
@@ -69,7 +70,16 @@ struct ListServicesCommand: NodeCommand {
         session.show(answer.bytes, listing: "instances") {
             InstanceTable.text([answer.body], session.console)
         }
+        Self.report(answer.body.notKnown, session.console)
         return answer.body.healthy > 0 ? .done : .no
+    }
+
+    /// Names the members whose latest instances the node lacks.
+    private static func report(_ notKnown: [String]?, _ console: Console) {
+        guard let notKnown else { return }
+        console.complain(
+            "the latest instances of \(notKnown.joined(separator: ", ")) are not known"
+        )
     }
 }
 

@@ -73,7 +73,11 @@ final class FrontProxy: Sendable {
 
         fileprivate func arguments(_ file: String, _ folder: String, port: UInt16) -> [String] {
             switch self {
-            case .nginx: ["-p", folder, "-c", file, "-e", "nginx.log", "-g", "daemon off;"]
+            case .nginx:
+                [
+                    "-p", folder, "-c", file, "-e", "nginx.log", "-g",
+                    "daemon off; master_process off;",
+                ]
             case .haproxy: ["-db", "-C", folder, "-f", file]
             case .caddy: ["run", "--adapter", "caddyfile", "--config", file]
             case .apache: ["-X", "-f", file]
