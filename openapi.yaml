@@ -4936,6 +4936,9 @@ components:
         replace:
           type: boolean
           description: Drain the node's older instances of the service once this one is healthy.
+        replaceSettings:
+          type: boolean
+          description: The same, but only for the instances of the settings.
         endStreams: { $ref: '#/components/schemas/StreamTime' }
         check: { type: string, description: The path or URL that a GET request checks. }
         checkHost: { type: string, description: The `Host` of that request. }
@@ -5648,7 +5651,9 @@ components:
             - idempotency-key-in-flight
             - idempotency-key-interrupted
             - idempotency-key-reused
+            - instance-of-settings
             - instances-not-known
+            - instances-not-stored
             - invalid-request
             - join-failed
             - journal-unavailable
@@ -5685,13 +5690,10 @@ components:
             - payload-too-large
             - primary-key
             - proxy-not-allowed
+            - registration-not-allowed
             - request-timeout
             - server-busy
             - service-not-http
-            - unknown-instance
-            - registration-not-allowed
-            - instance-of-settings
-            - instances-not-stored
             - shutting-down
             - timeout
             - tls-required
@@ -5700,6 +5702,7 @@ components:
             - unauthorized
             - unknown-call
             - unknown-consumer
+            - unknown-instance
             - unknown-key
             - unknown-member
             - unknown-message

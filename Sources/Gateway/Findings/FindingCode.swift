@@ -38,6 +38,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case serviceDown = "service-down"
     case instanceFailing = "instance-failing"
     case checkRedirected = "check-redirected"
+    case newAddressFailing = "new-address-failing"
     case recordRefused = "record-refused"
 
     // MARK: One node
@@ -167,6 +168,7 @@ extension FindingCode {
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .checkRedirected: Row(.note)
+        case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)
         case .notJoined: Row(.warning, causes: [.finding(.nameClaimed)])
         case .selfImpaired: Row(.warning, causes: Self.networkFaults.map(Cause.finding))

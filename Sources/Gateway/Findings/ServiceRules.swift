@@ -26,6 +26,8 @@ package struct ServiceFacts: Sendable {
         package var id: String?
         /// Whether the check passes only by a redirect.
         package var isRedirected: Bool = false
+        /// Whether a former address serves, because the new one fails its check.
+        package var isOutdated: Bool = false
 
         var label: String { id.map { "\(member)/\($0)" } ?? member }
 
@@ -63,7 +65,7 @@ struct ServiceRules: Sendable {
         for service in services {
             let isUp: Bool = service.instances.contains { $0.health == .healthy }
             for case var finding? in [
-                isUp ? failures(service) : outage(service), redirects(service),
+                isUp ? failures(service) : outage(service), redirects(service), changes(service),
             ] {
                 finding.subject = service.name
                 all.append(finding)
@@ -83,6 +85,19 @@ struct ServiceRules: Sendable {
             "The service \(service.name) fails its check at \(failing.map(\.label).inWords).",
             advice: "Start or repair the application there; other instances get its requests.",
             evidence: failing.prefix(Self.namedInstances).map(\.evidence)
+        )
+    }
+
+    private func changes(_ service: ServiceFacts) -> FindingBody? {
+        let outdated: [String] = service.instances.filter { $0.health == .healthy && $0.isOutdated }
+            .map(\.label)
+        guard !outdated.isEmpty else { return nil }
+        return FindingBody(
+            .newAddressFailing,
+            "The service \(service.name) still uses its former address at \(outdated.inWords), "
+                + "because the new one fails its check.",
+            advice:
+                "Keep the old application running, and start the new one or correct its address."
         )
     }
 

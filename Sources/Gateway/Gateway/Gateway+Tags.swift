@@ -65,6 +65,9 @@ extension Gateway {
         }
     }
 
+    /// The requests that the node relays to its applications.
+    package var openRequests: Int { core.node?.localServices.open ?? 0 }
+
     /// Takes the node's instances out, so that members send no more requests to them.
     package func drainServices() async { await core.node?.localServices.drainAll() }
 }

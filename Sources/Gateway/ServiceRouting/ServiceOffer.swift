@@ -112,6 +112,8 @@ package struct ServiceOffer: Equatable, Sendable {
     package var tags: [String] = []
     /// Whether the check passes with a redirect, which says little about the application.
     package var isRedirected: Bool = false
+    /// Whether the instance serves at a former address, because its new one fails the check.
+    package var isOutdated: Bool = false
     package let scheme: Scheme
     /// `nil` if only the member reaches the application, as on loopback or a unix socket.
     package let endpoint: Endpoint?

@@ -68,7 +68,7 @@ package enum ServiceTag {
         switch offer.state {
         case .failing(.busy): "b"
         case .failing(.command): "c"
-        default: offer.isRedirected ? "r" : ""
+        default: offer.isOutdated ? "o" : offer.isRedirected ? "r" : ""
         }
     }
 
@@ -106,6 +106,7 @@ package enum ServiceTag {
             offer.state = .failing(.busy)
         case UInt8(ascii: "c") where offer.state == .failing(.broken):
             offer.state = .failing(.command)
+        case UInt8(ascii: "o"): offer.isOutdated = true
         case UInt8(ascii: "r"): offer.isRedirected = true
         default: break
         }

@@ -109,6 +109,8 @@ extension Station {
         try node.configure([id: new.url], [.check: "/"])
         try node.instance(id) { $0.checkFailure == "The check gets the status 503." }
         #expect(try node.answers() == ["old"])
+        let code = id == "default" ? "new-address-failing" : "instance-failing"
+        try eventually { try node.served.ask("GET /status").body.contains(code) }
         new.respond(with: 200)
         #expect(try node.instance(id, once: \.settled).target == new.url)
         #expect(try node.answers() == ["new"])

@@ -71,7 +71,7 @@ import Testing
         code: Int32
     ) throws {
         let node = try NodeProcess("web1", Self.allowing)
-        let script: String = "test $PORT = {port} || exit 3; tail -f /dev/null & echo $!; " + end
+        let script: String = "test $PORT = {port} || exit 3; sleep 1000 & echo $!; " + end
         let run: RunningProgram = try start(script, ["--ttl", "1h"], at: node.url)
         #expect(try run.waitForExit() == code)
         #expect(run.errors.waitForEnd().contains("before it was healthy"))
@@ -91,6 +91,13 @@ import Testing
         run.write([0x0A])
         #expect(try client.response().body == "v1")
         #expect(try run.waitForExit() == 0)
+    }
+
+    @Test func `an instance of the settings is replaced again after a restart`() throws {
+        var node = try NodeProcess("web1", Self.allowing + ["--service", "api=unix:/no/socket"])
+        _ = try deploy("v2", at: node)
+        node = try node.restarted()
+        try wait(forHealth: ["draining", "healthy"], at: node)
     }
 
     @Test func `only a version that gets healthy replaces the old one`() throws {
@@ -153,7 +160,7 @@ import Testing
     @Test(arguments: [SIGTERM, SIGKILL])
     func `a command that ignores SIGTERM does not outlive pingctl`(signal: Int32) throws {
         let node = try NodeProcess("web1", Self.allowing)
-        let script: String = "trap '' TERM; tail -f /dev/null & echo $!; wait"
+        let script: String = "trap '' TERM; sleep 1000 & echo $!; wait"
         let run = try start(script, ["--kill-after", "100ms", "--ttl", "1s"], at: node.url)
         _ = try #require(run.output.wait(for: "\n"))
         run.send(signal: signal)

@@ -26,6 +26,10 @@ extension InstanceBody {
         (id, weight) = (instance.offer.id?.text, instance.offer.weight)
         tags = instance.offer.tags.isEmpty ? nil : instance.offer.tags
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
+        if instance.offer.isOutdated { note = "The new address fails; the former one serves." }
+        if instance.offer.scheme == .https, instance.offer.state == .failing(.refused) {
+            note = "A certificate that the member does not trust has the same effect."
+        }
         guard instance.isSummary else { return }
         (weight, note) = (nil, "This entry stands for the member's instances, which are not known.")
     }

@@ -47,14 +47,14 @@ extension RefusedReturns {
 }
 
 extension ServiceCatalog {
-    /// The services that have an instance which is not healthy, or only by a redirect.
+    /// The services that have an instance which is not healthy, or has a note.
     var facts: Collected<[ServiceFacts]> {
         guard isComplete else {
             return .unknown("Services are not judged while members may be missing.")
         }
         let impaired: [Service] = services.filter {
             $0.healthy.count < $0.instances.count
-                || $0.healthy.contains(where: \.offer.isRedirected)
+                || $0.healthy.contains { $0.offer.isRedirected || $0.offer.isOutdated }
         }
         return .known(
             impaired.map { service in
@@ -98,6 +98,7 @@ extension ServiceInstance {
             evidence: InstanceBody(self).sentence
         )
         (facts.id, facts.isRedirected) = (offer.id?.text, offer.isRedirected)
+        facts.isOutdated = offer.isOutdated
         return facts
     }
 }

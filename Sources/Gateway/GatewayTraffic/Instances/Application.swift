@@ -43,7 +43,7 @@ final class Application: Sendable {
     /// Notes a response, to a request or to a check.
     func responded() { state.withLock { $0.lastResponse = MonotonicClock.now } }
 
-    /// Says whether somebody waits for the last request, and when streams are ended for that.
+    /// Says whether a drain waits for the last request, and when streams are ended for that.
     func setDraining(_ isDraining: Bool, streamsEnd: Instant?) {
         let former: Instant? = state.withLock { state in
             state.isDraining = isDraining

@@ -133,9 +133,10 @@ struct InstanceTable: Sendable {
         try define(registration.definition, registration, after: [], factory)
         guard var instance = self[name] else { return }
         instance.expiry = registration.timeToLive.map { now + $0 }
-        instance.isReplacing = registration.replaces && instance.replacedBy == nil
+        instance.isReplacing =
+            (registration.replaces || registration.replacesSettings) && instance.replacedBy == nil
         // A renewed instance keeps its place, so that a slow deploy does not replace a later one.
-        if former == nil || (instance.isReplacing && registration.timeToLive == nil) {
+        if former == nil || (registration.replaces && registration.timeToLive == nil) {
             instance.number = 1 + (services[name.service]?.values.map(\.number).max() ?? 0)
         }
         self[name] = instance
@@ -205,7 +206,7 @@ struct InstanceTable: Sendable {
         }
         for var instance in all {
             instance.refresh()
-            // Whoever renews a replaced instance has to learn of that, and removes it.
+            // The client that renews a replaced instance has to learn of that, and removes it.
             let isReplaced: Bool =
                 instance.replacedBy != nil && instance.isRegistered && instance.expiry == nil
             let isOver: Bool = (instance.drain == .removed || isReplaced) && instance.open == 0
@@ -218,8 +219,9 @@ struct InstanceTable: Sendable {
 
     private mutating func replaceOlder(than instance: LocalInstance, at now: Instant) {
         self[instance.name]?.isReplacing = false
+        let limit: UInt64 = instance.serving.registration?.replaces == true ? instance.number : 1
         for var older in instances(of: instance.name.service)
-        where older.number < instance.number && older.drain != .removed && older.replacedBy == nil {
+        where older.number < limit && older.drain != .removed && older.replacedBy == nil {
             (older.drain, older.isReplacing) = (.replaced(by: instance.name.id), false)
             older.streamsEnd = instance.serving.registration.map { now + $0.streamTime }
             self[older.name] = older

@@ -69,6 +69,7 @@ struct LocalInstance: Sendable {
             gossipHost: gossipHost
         )
         offer.isRedirected = shown == .healthy && serving.result == .passed(byRedirect: true)
+        offer.isOutdated = shown == .healthy && next?.failure != nil
         return offer
     }
 

@@ -49,6 +49,8 @@ package final class LocalServices: Sendable {
         state.withLock { try? $0.table.adopt(factory) }
     }
 
+    /// The requests that this node relays to its applications.
+    package var open: Int { table.all.reduce(0) { $0 + $1.open } }
     var table: InstanceTable { state.withLock { $0.table } }
     var settings: ServiceSettings? { state.withLock { $0.settings } }
 

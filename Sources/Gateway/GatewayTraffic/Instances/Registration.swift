@@ -13,7 +13,7 @@ struct Registration: Sendable {
     private static let limitBytes: Int = 8_192
     private static let lifetimes: ClosedRange<Duration> = .seconds(1) ... .seconds(86_400)
     private static let fields: [String] =
-        ["address", "ttl", "replace", "endStreams"]
+        ["address", "ttl", "replace", "replaceSettings", "endStreams"]
         + InstanceOption.allCases.filter { $0 != .checkCommand }.map(\.rawValue)
 
     /// The JSON as it came, for the journal.
@@ -21,6 +21,8 @@ struct Registration: Sendable {
     let definition: InstanceDefinition
     private(set) var timeToLive: Duration?
     private(set) var replaces: Bool = false
+    /// Whether it replaces the instances of the settings, which are older than any registration.
+    private(set) var replacesSettings: Bool = false
     private(set) var streamTime: Duration = Self.standardStreamTime
 
     init(_ body: [UInt8], of name: InstanceName, defaults: [InstanceOption: String]) throws(Problem)
@@ -33,6 +35,7 @@ struct Registration: Sendable {
             switch (field, InstanceOption(rawValue: field)) {
             case ("address", _): address = Self.withoutLocalhost(try reader.string(field))
             case ("replace", _): replaces = try reader.bool(field)
+            case ("replaceSettings", _): replacesSettings = try reader.bool(field)
             case ("endStreams", _): streamTime = try Self.streamTime(try reader.string(field))
             case ("ttl", _):
                 timeToLive = try .read(

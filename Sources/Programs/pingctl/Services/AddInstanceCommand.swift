@@ -31,7 +31,7 @@ struct AddInstanceCommand: NodeCommand {
             valueName: "service"
         )
     )
-    var name: InstanceName
+    var name: InstanceArgument
 
     @Argument(help: "http://IP:PORT, https://IP:PORT or tcp://IP:PORT.")
     var address: String
@@ -142,7 +142,7 @@ struct RemoveInstanceCommand: NodeCommand {
     )
 
     @Argument(help: ArgumentHelp("NAME/ID of the instance.", valueName: "instance"))
-    var name: InstanceName
+    var name: InstanceArgument
 
     @Option(
         help: ArgumentHelp(
@@ -186,7 +186,7 @@ struct RemoveInstanceCommand: NodeCommand {
 extension CommandContext {
     fileprivate func show(_ answer: GatewayClient.DecodedReply<OwnInstanceBody>) {
         show(answer.bytes) {
-            InstanceTable.text([answer.body.instance], of: answer.body.service, console)
+            InstanceRows.text([answer.body.instance], of: answer.body.service, console)
         }
     }
 }

@@ -22,7 +22,7 @@ struct DrainCommand: NodeCommand {
     @Argument(
         help: ArgumentHelp("Name of the service, or NAME/ID of one instance.", valueName: "service")
     )
-    var name: InstanceName
+    var name: InstanceArgument
 
     @Option(
         help: ArgumentHelp(
@@ -86,7 +86,7 @@ struct ResumeCommand: NodeCommand {
     @Argument(
         help: ArgumentHelp("Name of the service, or NAME/ID of one instance.", valueName: "service")
     )
-    var name: InstanceName
+    var name: InstanceArgument
 
     @Option(
         help: ArgumentHelp(
@@ -118,7 +118,7 @@ struct ResumeCommand: NodeCommand {
 extension GatewayClient {
     /// Drains or resumes instances of the node, and shows them.
     fileprivate func change(
-        _ name: InstanceName,
+        _ name: InstanceArgument,
         _ action: String,
         _ query: QueryText,
         _ wait: Duration,
@@ -135,7 +135,7 @@ extension GatewayClient {
         )
         let body: DrainBody = answer.body
         session.show(answer.bytes) {
-            InstanceTable.text(body.instances ?? [body.instance], of: body.service, session.console)
+            InstanceRows.text(body.instances ?? [body.instance], of: body.service, session.console)
         }
         return body
     }

@@ -83,7 +83,9 @@ struct InstanceOptions: ParsableArguments {
     }
 
     /// The body of `PUT /services/{name}/instances/{id}`.
-    func body(address: String, ttl: Duration?, replacing: Bool) -> [UInt8] {
+    func body(address: String, ttl: Duration?, replacing: Bool, hasReplaced: Bool = false)
+        -> [UInt8]
+    {
         JSONWriter.object { json in
             json.member("address", address)
             json.member("weight", weight)
@@ -91,6 +93,8 @@ struct InstanceOptions: ParsableArguments {
             json.member("connections", connections)
             json.member("ttl", ttl?.text)
             if replacing { json.member("replace", true) }
+            // A node without a journal forgets at a restart that its own instances were replaced.
+            if hasReplaced { json.member("replaceSettings", true) }
             json.member("endStreams", endStreams?.text)
             json.member("check", check)
             json.member("checkHost", checkHost)
@@ -102,7 +106,7 @@ struct InstanceOptions: ParsableArguments {
 }
 
 /// `NAME` or `NAME/ID`, as in the settings of pingd.
-struct InstanceName: CustomStringConvertible {
+struct InstanceArgument: CustomStringConvertible {
     let service: String
     var id: String?
 
@@ -113,7 +117,7 @@ struct InstanceName: CustomStringConvertible {
     }
 }
 
-extension InstanceName: ExpressibleByArgument {
+extension InstanceArgument: ExpressibleByArgument {
     init?(argument: String) {
         let parts: [Substring] = argument.split(
             separator: "/",
@@ -132,7 +136,7 @@ extension GatewayClient {
 
     /// Registers or renews the instance; the node waits up to `wait` until it is settled.
     func register(
-        _ name: InstanceName,
+        _ name: InstanceArgument,
         _ body: [UInt8],
         wait: Duration
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
@@ -147,7 +151,7 @@ extension GatewayClient {
 
     /// Drains and removes the instance; the node waits up to `wait` for open requests.
     func remove(
-        _ name: InstanceName,
+        _ name: InstanceArgument,
         wait: Duration,
         endStreams: Duration?
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {

@@ -16,7 +16,7 @@ struct RunRegistration {
     /// How long after this run the others may come back to a node that has restarted.
     private static let returnTime: Duration = .seconds(10)
 
-    let name: InstanceName
+    let name: InstanceArgument
     let address: String
     private(set) var nextDeadline: ContinuousClock.Instant = .now
     /// Whether the instance has ever been healthy.
@@ -50,7 +50,7 @@ struct RunRegistration {
         self.address = "\(options.scheme)://\(address)"
         mustReplace = options.instance.replace
         id = RunID(replaces: options.instance.replace, port: address.port)
-        name = InstanceName(service: options.service, id: id.text)
+        name = InstanceArgument(service: options.service, id: id.text)
     }
 
     /// Registers the instance again; returns a reason if the command must stop.
@@ -107,7 +107,8 @@ struct RunRegistration {
         let body: [UInt8] = options.instance.body(
             address: address,
             ttl: options.ttl,
-            replacing: replacing
+            replacing: replacing,
+            hasReplaced: options.instance.replace && !mustReplace
         )
         let answer = try node.register(name, body, wait: .zero)
         // After an error, the response 201 may have been lost.

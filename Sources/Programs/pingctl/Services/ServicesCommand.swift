@@ -58,7 +58,7 @@ struct ListServicesCommand: NodeCommand {
         guard let name else {
             let answer = try node.askRecent("/services", for: ServicesBody.self)
             session.show(answer.bytes, listing: "services") {
-                InstanceTable.text(answer.body.services, session.console)
+                InstanceRows.text(answer.body.services, session.console)
             }
             Self.report(answer.body.notKnown, session.console)
             return .done
@@ -68,7 +68,7 @@ struct ListServicesCommand: NodeCommand {
             for: ServiceBody.self
         )
         session.show(answer.bytes, listing: "instances") {
-            InstanceTable.text([answer.body], session.console)
+            InstanceRows.text([answer.body], session.console)
         }
         Self.report(answer.body.notKnown, session.console)
         return answer.body.healthy > 0 ? .done : .no
@@ -84,7 +84,7 @@ struct ListServicesCommand: NodeCommand {
 }
 
 /// Instances as rows for people.
-enum InstanceTable {
+enum InstanceRows {
     private static let header: [String] = [
         "SERVICE", "MEMBER", "HEALTH", "SINCE", "ADDRESS", "REASON", "INSTANCE", "WEIGHT", "TAGS",
         "NOTE",

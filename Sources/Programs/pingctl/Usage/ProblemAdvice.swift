@@ -30,6 +30,8 @@ enum ProblemAdvice {
         "misdirected-request": "write an IP address in --url, or start pingd with --http-host",
         "no-lane": "to send it a message, use pingctl send",
         "members-not-known": "try again, or see why with pingctl status",
+        "instances-not-known": "try again, or see why with pingctl status",
+        "instances-not-stored": "see pingctl status",
         "no-healthy-instance": "see pingctl services",
         "no-live-member": "ask another node with --url",
         "no-round-trip": "try again in a minute",

@@ -267,6 +267,12 @@ struct Daemon: Sendable {
         await gateway.drainServices()
         await gateway.finishEvents()
         await node.finishCalls(within: max(.zero, end - .now))
+        if .now >= end, case let open = gateway.openRequests, open > 0 {
+            logger.warning(
+                "requests are still open after --shutdown-timeout",
+                metadata: ["count": "\(open)"]
+            )
+        }
         await gateway.handOver()
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: max(Self.lastRequestGrace, end - .now))
