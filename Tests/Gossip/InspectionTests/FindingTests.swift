@@ -236,10 +236,14 @@ import Wire
             Answer.ring(Answer.instance(1)) + Answer.partitions(states, owners: ["i1": 0])
         }
         var looks = Looks(.dskit)
+        var isFirst = true
         try looks.twice {
+            // The answers of the two polls come in different orders.
+            if !isFirst { try $0.look(3, table: all, state: state([0: 2, 1: 2])) }
             try $0.look(1, table: all, state: state([0: 2, 1: 3, 2: 4]))
             try $0.look(2, table: all, state: state([0: 2, 1: 3]))
-            try $0.look(3, table: all, state: state([0: 2, 1: 2]))
+            if isFirst { try $0.look(3, table: all, state: state([0: 2, 1: 2])) }
+            isFirst = false
         }
         #expect(
             looks.found == [

@@ -169,7 +169,10 @@ extension PartitionEntry: Opinion {
 
     /// Orders as dskit merges: the later change wins, and then a deletion.
     func isNewer(than other: Self) -> Bool {
-        (changed, isDeleted ? 1 : 0) > (other.changed, other.isDeleted ? 1 : 0)
+        // With a tie, the order of the answers would decide, and two polls could disagree.
+        (changed, isDeleted ? 1 : 0, state, partition) > (
+            other.changed, other.isDeleted ? 1 : 0, other.state, other.partition
+        )
     }
 
     var weight: Int { owner?.utf8.count ?? 0 }
