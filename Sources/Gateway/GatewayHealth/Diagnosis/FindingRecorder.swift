@@ -24,14 +24,14 @@ final class FindingRecorder: Sendable {
     /// Examines a node once, and returns whether it still runs.
     private func examine(_ examination: SelfExamination) async -> Bool {
         let access: NodeAccess = examination.access
-        let report: NodeReport? = await withCheckedContinuation { continuation in
-            access.report { continuation.resume(returning: $0) }
+        let found: SelfExamination.Result
+        do { found = try await examination.examine() } catch {
+            return error.body.code != Problem.nodeStopped.body.code
         }
-        guard let report, !report.isLeaving else { return false }
-        guard let found = try? await examination.examine() else { return true }
+        guard !found.report.isLeaving else { return false }
         record(
             found.assessment.findings,
-            by: report.name,
+            by: found.report.name,
             access.roster.soFar,
             in: examination.history,
             of: access.node
