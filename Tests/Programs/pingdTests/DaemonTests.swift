@@ -120,7 +120,7 @@ import Testing
     @Test func `a ping with a topic is no part of the game`() throws {
         let ponger = try NodeProcess("node1")
         let other = try NodeProcess("node2", ["--join", ponger.address, "--join-once"])
-        try ponger.wait(forMembers: 2)
+        for node in [ponger, other] { try node.wait(forMembers: 2) }
         let lines = """
             {"to":"node1","key":"ping","value":1,"topic":"jobs"}
             {"to":"node1","key":"last\\n","value":18446744073709551615}
