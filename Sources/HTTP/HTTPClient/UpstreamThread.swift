@@ -4,10 +4,13 @@ import Determinism
 package import Reactor
 import Synchronization
 
-/// The thread that all `UpstreamClient`s of a node share; it starts with the first client.
+/// The thread that all `UpstreamClient`s of a node share.
+///
+/// Unless it is given a loop, it starts one with the first client.
 package final class UpstreamThread: Sendable {
     private struct State: Sendable {
         var remote: LoopRemote?
+        var ownsLoop: Bool = true
         var resolver: UpstreamResolver?
         var lastPool: UInt64 = 0
     }
@@ -17,6 +20,15 @@ package final class UpstreamThread: Sendable {
     package init() {}
 
     deinit { stop() }
+
+    /// Runs the clients on a loop that has other work too; ignored after the first client.
+    package func share(_ remote: LoopRemote) {
+        state.withLock { state in
+            guard state.remote == nil else { return }
+            (state.remote, state.ownsLoop) = (remote, false)
+            remote.post { $0.host(UpstreamPools()) }
+        }
+    }
 
     /// Makes a client, whose name is resolved in the background.
     package func client(_ settings: UpstreamSettings) throws(Errno) -> UpstreamClient {
@@ -34,7 +46,7 @@ package final class UpstreamThread: Sendable {
         }
         let counters: UpstreamCounters = UpstreamCounters()
         handle.remote.post { loop in
-            guard let shared = loop.resident as? UpstreamPools else { return }
+            guard let shared = loop.guest(UpstreamPools.self) else { return }
             let pool: UpstreamPool = UpstreamPool(
                 handle.number,
                 among: shared,
@@ -51,7 +63,7 @@ package final class UpstreamThread: Sendable {
 
     private static func start() throws(Errno) -> LoopRemote {
         try LoopThread.start(name: "upstream") { loop in
-            loop.resident = UpstreamPools()
+            loop.host(UpstreamPools())
             loop.gathersWakes = true
         }
     }
@@ -66,19 +78,21 @@ package final class UpstreamThread: Sendable {
         let present: State = state.withLock { $0 }
         present.resolver?.stop()
         present.remote?.post { loop in
-            for (_, pool) in (loop.resident as? UpstreamPools)?.pools ?? [:] { pool.stop() }
-            loop.stop()
+            loop.guest(UpstreamPools.self)?.loopEnds()
+            if present.ownsLoop { loop.stop() }
         }
     }
 }
 
 /// The state of the thread.
-final class UpstreamPools {
+final class UpstreamPools: LoopGuest {
     var pools: [UInt64: UpstreamPool] = [:]
     /// The buffer for reads, except of content alone.
     let buffer: UnsafeMutableRawBufferPointer = .allocate(byteCount: 128 * 1024, alignment: 16)
 
     deinit { buffer.deallocate() }
+
+    func loopEnds() { for pool in pools.values { pool.stop() } }
 }
 
 /// Reaches one pool from any thread.
@@ -88,7 +102,7 @@ struct PoolHandle: Sendable {
 
     /// The pool; `nil` once it has stopped.
     func pool(on loop: EventLoop) -> UpstreamPool? {
-        (loop.resident as? UpstreamPools)?.pools[number]
+        loop.guest(UpstreamPools.self)?.pools[number]
     }
 
     func post(_ job: @escaping @Sendable (UpstreamPool) -> Void) {

@@ -175,3 +175,12 @@ package struct Errno: Error, Hashable, Sendable, CustomStringConvertible {
         return String(decoding: bytes, as: UTF8.self)
     }
 }
+
+extension Descriptor {
+    /// How many descriptors the process may have open.
+    package static var limit: Int {
+        var limit: rlimit = rlimit()
+        getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+        return Int(clamping: limit.rlim_cur)
+    }
+}

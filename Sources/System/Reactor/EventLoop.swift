@@ -22,6 +22,7 @@ package final class EventLoop {
     /// block; set it before `run()`.
     package var gathersWakes = false
 
+    private var guests: [any LoopGuest] = []
     private var poller: Poller
     /// Indexed by descriptor.
     private var registrations: [Registration?] = []
@@ -67,6 +68,16 @@ package final class EventLoop {
     }
 
     private static let mailboxToken = UInt64.max
+
+    // MARK: Guests
+
+    /// Keeps an object beside the `resident`, at most one of each class.
+    package func host(_ guest: any LoopGuest) { guests.append(guest) }
+
+    package func guest<Guest: LoopGuest>(_ kind: Guest.Type) -> Guest? {
+        for guest in guests where type(of: guest) == kind { return unsafeDowncast(guest, to: kind) }
+        return nil
+    }
 
     // MARK: Descriptors
 
@@ -166,7 +177,9 @@ package final class EventLoop {
         wakes.end()
         // Other threads may have queued more since this turn took its jobs.
         for job in remote.refuseJobs() { job(self) }
+        for guest in guests { guest.loopEnds() }
         finishTurn()
+        guests = []
         resident = nil
         registrations = []
         actions = [:]
@@ -209,6 +222,12 @@ package final class EventLoop {
             }
         }
     }
+}
+
+/// State on a loop that another part of the program has started, and will end.
+package protocol LoopGuest: AnyObject {
+    /// Closes what the guest has open; no job runs after this.
+    func loopEnds()
 }
 
 /// Receives the readiness of the descriptors that it was registered for.

@@ -338,19 +338,28 @@ import Testing
         let head = RelayedRequest(.post, "/", fields: [:], length: .known(content.count))
         for _ in 0..<10 {
             let written = Written()
-            let ingress = ProxyIngress(
-                of: head,
-                to: "node2",
-                at: ApplicationTarget(PublicAddress(prefix: "/proxy/node2"), path: "/"),
-                heads: ProxyHead(name: "node1"),
-                client: StreamedExchange { _ in },
+            let context = ProxyIngress.Context(
                 counts: ProxyCounts(),
+                monitor: RequestMonitor(),
                 routes: LaneRoutes()
-            )
-            ingress.start(try #require(RelayWriter.request(head))) { order, _ in
+            ) { order, _ in
                 written.bytes.withLock { $0 += order.body }
                 return CallHandle { written.note($0) }
             }
+            let target = ApplicationTarget(PublicAddress(prefix: "/proxy/node2"), path: "/")
+            let ingress = ProxyIngress(
+                of: head,
+                ProxyIngress.Course(member: "node2"),
+                front: ProxyFront(
+                    heads: ProxyHead(name: "node1"),
+                    target: target,
+                    hidesToken: false
+                ),
+                client: StreamedExchange { _ in },
+                nil,
+                context
+            )
+            ingress.start(try #require(RelayWriter.request(head)))
             let node = DispatchQueue(label: "node")
             node.async {
                 while !written.hasEnded.load(ordering: .sequentiallyConsistent) {

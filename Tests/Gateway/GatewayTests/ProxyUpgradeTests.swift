@@ -133,14 +133,4 @@ import Testing
             #expect((answer.status, problem.code) == (501, "upgrade-not-supported"))
         }
     }
-
-    @Test func `one member has no more upgraded connections than its lane has room for`() {
-        let limit = UpgradeLimit()
-        var places = (0..<UpgradeLimit.connections).map { _ in limit.admit(to: "a") }
-        #expect(!places.contains { $0 == nil })
-        #expect(limit.admit(to: "a") == nil)
-        #expect(limit.admit(to: "b") != nil)
-        places.removeLast()
-        #expect(limit.admit(to: "a") != nil)
-    }
 }

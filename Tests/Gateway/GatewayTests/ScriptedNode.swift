@@ -2,6 +2,7 @@
 
 import Dispatch
 import LinkDiagnosis
+import Reactor
 import Serf
 import Synchronization
 
@@ -11,6 +12,7 @@ import Synchronization
 
 /// A node that answers as a test says.
 final class ScriptedNode: ClusterNode {
+    var loop: LoopRemote? { nil }
     typealias SendAnswer = Result<[Delivery], SendError>
 
     struct Script: Sendable {

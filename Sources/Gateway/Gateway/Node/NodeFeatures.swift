@@ -20,7 +20,9 @@ final class NodeFeatures: Sendable {
     let proxyAdmission: AccessControl
     let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
-    let upgrades = UpgradeLimit()
+    let streams: StreamLimit
+    let monitor: RequestMonitor = RequestMonitor()
+    let relay: RequestRelay
     let announcer: ServiceAnnouncer
     let records: RecordDriver
     let metadata: MetadataEditor
@@ -55,6 +57,7 @@ final class NodeFeatures: Sendable {
         let (feed, journal) = (parts.feed, parts.hooks.journal)
         proxyAdmission = AccessControl(AccessPolicy(forApplicationsOf: settings))
         proxy = parts.proxy
+        if let loop = access.node.loop { proxy?.run(on: loop) }
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access)
         records = RecordDriver(access: access)
@@ -66,6 +69,15 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
+        streams = proxy?.streams ?? StreamLimit()
+        relay = RequestRelay(
+            access: access,
+            traffic: traffic,
+            streams: streams,
+            monitor: monitor,
+            counts: proxyCounts,
+            timeout: proxy?.responseTimeout ?? .seconds(65)
+        )
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },

@@ -35,13 +35,9 @@ extension NodeFeatures {
     private func proxyRoute(for scope: ProxyRoute.Scope) -> ProxyRoute {
         ProxyRoute(
             scope: scope,
-            access: access,
+            relay: relay,
             heads: ProxyHead(name: access.roster.localName),
-            takesTokens: admission.takesTokens,
-            timeout: proxy?.responseTimeout ?? .seconds(65),
-            counts: proxyCounts,
-            upgrades: upgrades,
-            traffic: traffic
+            takesTokens: admission.takesTokens
         )
     }
 }

@@ -2,6 +2,7 @@
 
 package import LinkDiagnosis
 package import Memberlist
+package import Reactor
 package import Serf
 
 /// Where a gateway's members come from: a node, or something that only watches a cluster.
@@ -30,6 +31,8 @@ package protocol ClusterNode: MemberSource {
     var speaksSerf: Bool { get }
     var latestProbes: LatestProbes { get }
     var routes: LaneRoutes { get }
+    /// The loop on which calls have their events; `nil` for a script.
+    var loop: LoopRemote? { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
     func finishCalls(within limit: Duration) async

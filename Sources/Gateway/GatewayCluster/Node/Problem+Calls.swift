@@ -249,6 +249,14 @@ extension Problem {
         return Problem(.badGateway, "broken-answer", detail)
     }
 
+    /// `name` is that of a service or a member.
+    package static func tooManyStreams(to name: String) -> Problem {
+        let detail: String =
+            "This node has too many open requests to \"\(name)\" (--proxy-streams, or its limit "
+            + "of open files); nothing was done."
+        return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)
+    }
+
     package static func proxyBusy(_ member: String) -> Problem {
         let detail = "\"\(member)\" has too many requests; nothing was done."
         return Problem(.tooManyRequests, "overloaded", detail, retry: .possible)

@@ -129,6 +129,11 @@ package final class ServiceCatalog: Sendable {
         throw .noSuchService(text, among: index.names.map(\.text))
     }
 
+    package func service(_ name: ServiceName) throws(Problem) -> Service {
+        if let service = index[name], !service.healthy.isEmpty { return service }
+        return try service(named: name.text)
+    }
+
     /// The same for a list of instances, which needs no healthy one.
     package func listed(_ text: String) throws(Problem) -> Service {
         if let service = ServiceName(text).flatMap({ index[$0] }) { return service }

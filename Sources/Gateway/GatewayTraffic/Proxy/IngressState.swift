@@ -11,26 +11,22 @@ import ServiceRouting
 
 /// Decides what follows from each event of a relayed request; `ProxyIngress` does it.
 struct IngressState {
-    typealias Caller = @Sendable (CallOrder, @escaping CallListener) -> CallHandle
-    /// The frames with the request's head, and how to call a member.
-    typealias Repetition = (head: [UInt8], call: Caller)
-
     /// Asks the client for content only when there is room for this many bytes.
     private static let step = 64 * 1024
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade = Duration.seconds(3_600)
 
     var member: String
-    let target: ApplicationTarget
-    let heads: ProxyHead
-    let counts: ProxyCounts
-    let routes: LaneRoutes
-    /// Held until the connection ends, if it is to go over to another protocol.
-    var upgrade: UpgradePlace?
+    let front: any RelayFront
+    let context: ProxyIngress.Context
+    /// `nil` once the monitor has it.
+    var record: RequestRecord?
+    var place: StreamPlace?
 
     // A request to a service.
     var failover: Failover?
-    var repetition: Repetition?
+    /// The frames with the head, while the request may be repeated.
+    var head: [UInt8]?
     /// The number of calls that were given up.
     var round: Int = 0
     /// The member that is to get the request in place of `member`.
@@ -82,6 +78,7 @@ struct IngressState {
         switch event {
         case .content(let bytes):
             wanted -= bytes.count
+            record?.bytesIn += bytes.count
             failover?.keep(bytes)
             if !isRequestDropped { sender.add(bytes) }
             send()
@@ -106,7 +103,10 @@ struct IngressState {
             toMember.append(.cancel(.deadline))
         case .left:
             isOver = true
-            if !isUpgraded { counts.failed.increment() }
+            if !isUpgraded {
+                context.counts.failed.increment()
+                record?.error = RequestRecord.clientLeft
+            }
             toMember.append(.cancel(.cancelled))
         }
     }
@@ -160,6 +160,7 @@ struct IngressState {
         case .response(let head): begin(head)
         case .content(let content):
             flow.forward(content.count)
+            record?.bytesOut += content.count
             toClient.append(.write(content))
         case .end(let trailers):
             toClient.append(.end(trailers: trailers))
@@ -173,14 +174,18 @@ struct IngressState {
     }
 
     private mutating func begin(_ head: RelayedResponse) {
-        var (response, length) = heads.response(head, to: target)
-        if failover != nil { response.fields.nameMember(member) }
-        response.fields.nameDetour(through: routes.relay(to: member))
+        let response: Response = front.response(
+            head,
+            from: failover == nil ? nil : member,
+            through: context.routes.relay(to: member)
+        )
+        record?.status = Int(head.status.code)
+        self.head = nil
         failover?.responded(head.status)
         hasResponseBegun = true
         waitsForUpgrade = false
         guard head.status == .switchingProtocols else {
-            return toClient.append(.begin(response, length: length))
+            return toClient.append(.begin(response, length: head.length))
         }
         isUpgraded = true
         toClient.append(.upgrade(response, idle: Self.idleUpgrade))
@@ -205,8 +210,12 @@ struct IngressState {
     }
 
     private mutating func refuse(_ problem: Problem) {
-        counts.failed.increment()
-        toClient.append(hasResponseBegun ? .fail : .respond(problem.response))
+        context.counts.failed.increment()
+        record?.error = problem.body.code
+        guard !hasResponseBegun else { return toClient.append(.fail) }
+        let response: Response = front.response(for: problem)
+        record?.status = Int(response.status.code)
+        toClient.append(.respond(response))
     }
 
     // MARK: Failover
@@ -224,18 +233,15 @@ struct IngressState {
 
     /// Ends the attempt of a request that is over; returns whether another member is to get it.
     mutating func concludeIfOver() -> Bool {
-        guard isOver, failover != nil else { return false }
+        guard isOver else { return false }
         if let next = nextMember.take() {
             toMember.append(.cancel(.cancelled))
-            let place = upgrade?.moved(to: next)
-            if upgrade == nil || place != nil {
-                (member, upgrade) = (next, place)
-                return true
-            }
-            refuse(.proxyBusy(next))
+            member = next
+            return true
         }
         failover?.end()
-        failover = nil
+        (failover, place) = (nil, nil)
+        if let record = record.take() { context.monitor.note(record) }
         return false
     }
 

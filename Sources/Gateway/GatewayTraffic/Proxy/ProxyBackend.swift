@@ -6,7 +6,7 @@ import HTTP1
 package import HTTPClient
 import Memberlist
 import Messaging
-import Reactor
+package import Reactor
 import Synchronization
 package import TLS
 
@@ -53,19 +53,20 @@ package final class ProxyBackend: Sendable {
     private let thread: UpstreamThread
 
     package let counts: ProxyCounts
+    package let streams: StreamLimit
 
     /// `name` is this node's.
     package init(_ settings: ProxySettings, of name: String) {
         (self.settings, self.name) = (settings, name)
         via = "1.1 \(ViaName.token(of: name))"
         (authority, upstream) = ("", nil)
-        (thread, counts) = (UpstreamThread(), ProxyCounts())
+        (thread, counts, streams) = (UpstreamThread(), ProxyCounts(), StreamLimit())
     }
 
     private init(_ node: ProxyBackend, for upstream: UpstreamClient) {
         (settings, name, via) = (node.settings, node.name, node.via)
         (authority, self.upstream) = (upstream.address.authority, upstream)
-        (thread, counts) = (node.thread, node.counts)
+        (thread, counts, streams) = (node.thread, node.counts, node.streams)
     }
 
     /// Makes the backend of an application, with the node's limits, thread and counts.
@@ -80,6 +81,9 @@ package final class ProxyBackend: Sendable {
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
     package var responseTimeout: Duration { settings.timeout + .seconds(5) }
+
+    /// Has the node's loop talk to applications, which spares each request two changes of thread.
+    package func run(on loop: LoopRemote) { thread.share(loop) }
 
     package func stop() { thread.stop() }
 

@@ -19,49 +19,63 @@ final class ProxyIngress: Sendable {
     /// Bytes that a call or a reply itself may carry (docs/internals/lane-protocol.md §8).
     static let callBytes = 64 * 1024 - 512
 
+    /// What all requests of a node share.
+    final class Context: Sendable {
+        typealias Caller = @Sendable (CallOrder, @escaping CallListener) -> CallHandle
+
+        let counts: ProxyCounts
+        let monitor: RequestMonitor
+        let routes: LaneRoutes
+        let call: Caller
+
+        init(
+            counts: ProxyCounts,
+            monitor: RequestMonitor,
+            routes: LaneRoutes,
+            call: @escaping Caller
+        ) {
+            (self.counts, self.monitor, self.routes, self.call) = (counts, monitor, routes, call)
+        }
+    }
+
+    /// Where a request goes first.
+    struct Course: Sendable {
+        let member: String
+        var place: StreamPlace?
+        /// For a request to a service, which may go on to other members.
+        var failover: Failover?
+    }
+
+    private let context: Context
     private let client: StreamedExchange
     /// Whether the request has content, which follows its head.
     private let isStreamed: Bool
     private let state: Mutex<IngressState>
 
-    /// - Parameters:
-    ///   - request: the request as it is relayed.
-    ///   - member: the member to call.
-    ///   - target: what the client asks for.
-    ///   - heads: rewrites the head of the response.
-    ///   - client: the client's end.
-    ///   - counts: counts failures.
-    ///   - routes: tells whether the response has taken a detour.
-    ///   - upgrade: the place of the connection if it is to go over to another protocol.
-    ///   - failover: for a request to a service, which may go on to other members.
     init(
         of request: RelayedRequest,
-        to member: String,
-        at target: ApplicationTarget,
-        heads: ProxyHead,
+        _ course: Course,
+        front: any RelayFront,
         client: StreamedExchange,
-        counts: ProxyCounts,
-        routes: LaneRoutes,
-        upgrade: UpgradePlace? = nil,
-        failover: Failover? = nil
+        _ record: RequestRecord?,
+        _ context: Context
     ) {
-        self.client = client
+        (self.client, self.context) = (client, context)
         isStreamed = request.length != .none
         let kind: RelayReader.Kind =
-            upgrade == nil ? .response(isToHead: request.method == .head) : .responseToUpgrade
+            request.isUpgrade ? .responseToUpgrade : .response(isToHead: request.method == .head)
         state = Mutex(
             IngressState(
-                member: member,
-                target: target,
-                heads: heads,
-                counts: counts,
-                routes: routes,
-                upgrade: upgrade,
-                failover: failover,
+                member: course.member,
+                front: front,
+                context: context,
+                record: record,
+                place: course.place,
+                failover: course.failover,
                 isIdempotent: request.method.isIdempotent,
                 waitsForContinue: request.expectsContinue,
-                waitsForUpgrade: upgrade != nil,
-                awaitsRequestEnd: upgrade != nil,
+                waitsForUpgrade: request.isUpgrade,
+                awaitsRequestEnd: request.isUpgrade,
                 hasRequestEnded: request.length == .none,
                 responseKind: kind,
                 reader: RelayReader(kind)
@@ -70,9 +84,13 @@ final class ProxyIngress: Sendable {
     }
 
     /// Calls the member; `body` has the head of the request, and its end if it has no content.
-    func start(_ body: [UInt8], by call: @escaping IngressState.Caller) {
+    func start(_ body: [UInt8]) {
         let (member, round, attempt) = state.withLock { state in
-            if state.failover != nil { state.repetition = (body, call) }
+            if state.failover != nil { state.head = body }
+            state.record?.attempts += 1
+            let instance: InstanceKey =
+                state.failover?.attempt?.instance ?? InstanceKey(state.member)
+            state.record?.instance = instance
             state.failover?.watch { [weak self] attempt, failure, isCertain in
                 self?.change { $0.interrupt(attempt, after: failure, isCertain: isCertain) }
             }
@@ -88,7 +106,8 @@ final class ProxyIngress: Sendable {
             timeout: nil
         )
         (order.failsFast, order.needsRoute) = (attempt != nil, true)
-        let exchange = call(order) { self.receive($0, inRound: round) }
+        order.share = (attempt?.service ?? .upstream).text
+        let exchange = context.call(order) { self.receive($0, inRound: round) }
         if !isWhole {
             exchange.perform(.write(Array(body[Self.callBytes...]), isLast: !isStreamed))
         }
@@ -106,7 +125,7 @@ final class ProxyIngress: Sendable {
     }
 
     private func change(_ body: (inout IngressState) -> Void) {
-        let repetition: IngressState.Repetition? = state.withLock { state in
+        let head: [UInt8]? = state.withLock { state in
             body(&state)
             let isRepeated = state.concludeIfOver()
             client.perform(state.toClient)
@@ -114,10 +133,10 @@ final class ProxyIngress: Sendable {
             (state.toClient, state.toMember) = ([], [])
             guard isRepeated else { return nil }
             state.beginNextRound()
-            return state.repetition
+            return state.head
         }
         // Without the lock, because a node that has stopped ends the call at once.
-        if let repetition { start(repetition.head, by: repetition.call) }
+        if let head { start(head) }
     }
 }
 

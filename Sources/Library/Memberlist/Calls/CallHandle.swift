@@ -101,6 +101,10 @@ package struct CallOrder: Sendable {
     package var failsFast: Bool = false
     /// Whether the call ends when its member lives, and has been unreachable for some seconds.
     package var needsRoute: Bool = false
+    /// Names the user of a call that may last for days.
+    ///
+    /// Beyond that user's share of the lane, the call ends at once with `overloaded`.
+    package var share: String?
 
     package init(
         _ member: String,

@@ -2,7 +2,7 @@
 
 import Logging
 import Messaging
-import Reactor
+package import Reactor
 import Synchronization
 
 /// Calls of other members' methods, and the methods of this node
@@ -181,6 +181,9 @@ extension Node {
         start(id, order, listener)
         return handle
     }
+
+    /// The node's loop, for sockets whose bytes travel in calls; nothing on it may block.
+    package var loop: LoopRemote? { remote }
 
     /// The ID and the handle of a new call, for `start(_:_:_:)`.
     private func nextCall() -> (CallID, CallHandle) {

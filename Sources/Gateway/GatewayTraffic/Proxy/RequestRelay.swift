@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import Memberlist
+import ServiceRouting
+
+/// How a listener shows an application to the client of one request.
+protocol RelayFront: Sendable {
+    /// The client's IP address as a trusted proxy has given it.
+    var forwardedClient: String? { get }
+
+    /// The head for the application; throws if the request must not be relayed.
+    func head(of request: Request) throws(Problem) -> RelayedRequest
+    /// Requests with the same key go to the same instance.
+    func key(of request: Request) -> String?
+    /// The head for the client; `member` is given if this node has chosen it.
+    func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    func response(for problem: Problem) -> Response
+}
+
+extension RelayFront {
+    var forwardedClient: String? { nil }
+}
+
+/// Begins the requests of all listeners to applications.
+package final class RequestRelay: Sendable {
+    enum Destination: Sendable {
+        /// The application that this member has as its upstream.
+        case member(String)
+        case service(ServiceName)
+    }
+
+    let access: NodeAccess
+    private let traffic: ServiceTraffic
+    private let streams: StreamLimit
+    private let context: ProxyIngress.Context
+    /// How long nothing may happen before the response begins.
+    private let timeout: Duration
+
+    package init(
+        access: NodeAccess,
+        traffic: ServiceTraffic,
+        streams: StreamLimit,
+        monitor: RequestMonitor,
+        counts: ProxyCounts,
+        timeout: Duration
+    ) {
+        (self.access, self.traffic, self.streams) = (access, traffic, streams)
+        self.timeout = timeout
+        context = ProxyIngress.Context(
+            counts: counts,
+            monitor: monitor,
+            routes: access.node.routes,
+            call: access.node.call
+        )
+    }
+
+    func relay(
+        _ request: Request,
+        _ client: StreamedExchange,
+        front: any RelayFront,
+        to destination: Destination
+    ) -> StreamedReply {
+        var record: RequestRecord = RequestRecord(.request(request))
+        record.forwardedClient = front.forwardedClient
+        if case .service(let name) = destination { record.service = name }
+        let hops: ForwardLimit = ForwardLimit(request, hops: hops(to: destination))
+        if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
+        do throws(Problem) {
+            var head: RelayedRequest = try front.head(of: request)
+            if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
+            guard let frames = RelayWriter.request(head, isWhole: head.length == .none) else {
+                throw .proxyHeadTooLarge
+            }
+            guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+            let course: ProxyIngress.Course = try course(
+                to: destination,
+                head,
+                front.key(of: request)
+            )
+            context.counts.requests.increment()
+            let ingress: ProxyIngress = ProxyIngress(
+                of: head,
+                course,
+                front: front,
+                client: client,
+                record,
+                context
+            )
+            ingress.start(frames)
+            return .open(timeout: timeout) { ingress.receive($0) }
+        } catch {
+            return refuse(record, error, with: front.response(for: error))
+        }
+    }
+
+    /// Counts a request that reaches no application, and responds to it.
+    func refuse(_ record: RequestRecord, _ problem: Problem, with response: Response)
+        -> StreamedReply
+    {
+        var record: RequestRecord = record
+        (record.status, record.error) = (Int(response.status.code), problem.body.code)
+        context.counts.requests.increment()
+        context.counts.failed.increment()
+        context.monitor.note(record)
+        return .now(response)
+    }
+
+    /// This node is one intermediary, and another member the next.
+    private func hops(to destination: Destination) -> UInt32 {
+        guard case .member(let name) = destination else { return 2 }
+        return name.utf8.elementsEqual(access.roster.localName.utf8) ? 1 : 2
+    }
+
+    private func course(to destination: Destination, _ head: RelayedRequest, _ key: String?)
+        throws(Problem) -> ProxyIngress.Course
+    {
+        switch destination {
+        case .member(let name):
+            return ProxyIngress.Course(member: name, place: try place(at: name))
+        case .service(let name):
+            let key: Ownership? = key.flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
+            let service: Service = try service(name, hasKey: key != nil)
+            let place: StreamPlace = try place(at: name.text)
+            guard let first = traffic.begin(at: service, key: key) else {
+                throw .noHealthyInstance(service)
+            }
+            let failover: Failover = Failover(first, of: traffic, key: key, for: head)
+            return ProxyIngress.Course(member: first.member, place: place, failover: failover)
+        }
+    }
+
+    private func place(at name: String) throws(Problem) -> StreamPlace {
+        guard let place = streams.admit(.clients(of: name)) else { throw .tooManyStreams(to: name) }
+        return place
+    }
+
+    /// A healthy instance serves even before all members are known.
+    private func service(_ name: ServiceName, hasKey: Bool) throws(Problem) -> Service {
+        let catalog: ServiceCatalog = access.roster.servicesSoFar
+        let service: Service = try catalog.service(name)
+        guard !service.candidates.isEmpty else {
+            guard catalog.isComplete else { throw .membersNotKnown }
+            let speaksHTTP: Bool = service.instances.contains { $0.offer.scheme != .tcp }
+            throw speaksHTTP ? .noHealthyInstance(service) : .notProxied(name)
+        }
+        // A key could lead to the wrong instance while the right one is not known yet.
+        guard !hasKey || catalog.knowsMembers(of: name) else { throw catalog.notKnown(name) }
+        return service
+    }
+}
+
+/// What `Max-Forwards` of an OPTIONS or TRACE request says (RFC 9110 §7.6.2).
+enum ForwardLimit: Equatable {
+    /// There is no limit for this request.
+    case none
+    /// The application gets this limit.
+    case left(UInt32)
+    /// The application must not get the request.
+    case reached
+
+    /// - `hops`: the number of intermediaries up to the application.
+    init(_ request: Request, hops: UInt32) {
+        guard let text = request.fields["Max-Forwards"], !text.isEmpty,
+            [.options, .other("TRACE")].contains(request.method),
+            text.utf8.allSatisfy({ (0x30...0x39).contains($0) })
+        else {
+            self = .none
+            return
+        }
+        // A larger number than this type has becomes the largest.
+        let limit = UInt32(text) ?? .max
+        self = limit < hops ? .reached : .left(limit - hops)
+    }
+
+    /// Responds in place of the application.
+    static func response(to method: HTTPMethod) -> Response {
+        let allowed: [HTTPMethod] = [.get, .head, .post, .put, .patch, .delete, .options]
+        var response = Response(.noContent)
+        if method != .options {
+            response = Problem.server(.methodNotAllowed(method, allow: allowed)).response
+        }
+        response.fields.set("Allow", allowed.map(\.name).joined(separator: ", "))
+        return response
+    }
+}

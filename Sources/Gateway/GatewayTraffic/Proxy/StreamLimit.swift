@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Messaging
+import Reactor
+import Synchronization
+
+/// Limits the requests and connections that a node relays at once, since they may last for days.
+///
+/// Each holds a descriptor. No service can take all of them, and a part is always left for the API,
+/// the lanes and the journal.
+package final class StreamLimit: Sendable {
+    /// Whose streams are counted together.
+    enum Key: Hashable, Sendable {
+        /// From this node's clients to a service, or to a member's upstream.
+        case clients(of: String)
+        /// From members to this node's instances of a service.
+        case instances(of: String)
+    }
+
+    private struct State: Sendable {
+        var each: Int
+        var shares: FairShares<Key> = FairShares()
+    }
+
+    package static let standard: Int = 16_384
+
+    private let total: Int
+    private let state: Mutex<State>
+
+    package init(_ each: Int = standard, descriptors: Int = Descriptor.limit) {
+        total = descriptors - descriptors / 4
+        state = Mutex(State(each: each))
+    }
+
+    /// Changes the limit of each service; open streams stay.
+    package func set(_ each: Int) { state.withLock { $0.each = each } }
+
+    package var open: Int { state.withLock { $0.shares.total } }
+
+    /// Returns the place of one more stream; `nil` at the limit.
+    func admit(_ key: Key) -> StreamPlace? {
+        let isAdmitted: Bool = state.withLock { $0.shares.take(key, of: total, atMost: $0.each) }
+        return isAdmitted ? StreamPlace(key, self) : nil
+    }
+
+    fileprivate func release(_ key: Key) { state.withLock { $0.shares.release(key) } }
+}
+
+/// Counts against a `StreamLimit` until it is released.
+final class StreamPlace: Sendable {
+    private let key: StreamLimit.Key
+    private let limit: StreamLimit
+
+    fileprivate init(_ key: StreamLimit.Key, _ limit: StreamLimit) {
+        (self.key, self.limit) = (key, limit)
+    }
+
+    deinit { limit.release(key) }
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Divides a number of places so that a newcomer finds some, however greedy the others are.
+///
+/// A user gets another place while it has fewer than four times the free ones (the dynamic
+/// thresholds of Choudhury and Hahne). So one user can take four fifths, and the next four fifths
+/// of the rest.
+package struct FairShares<User: Hashable & Sendable>: Sendable {
+    private var counts: [User: Int] = [:]
+    package private(set) var total: Int = 0
+
+    package init() {}
+
+    /// Takes one of `places`; returns `false` if the user has its share, or has `limit`.
+    package mutating func take(_ user: User, of places: Int, atMost limit: Int = .max) -> Bool {
+        let count: Int = counts[user] ?? 0
+        guard count < limit, count / 4 < places - total else { return false }
+        counts[user] = count + 1
+        total += 1
+        return true
+    }
+
+    package mutating func release(_ user: User) {
+        guard let index = counts.index(forKey: user) else { return }
+        total -= 1
+        if counts.values[index] > 1 { counts.values[index] -= 1 } else { counts.remove(at: index) }
+    }
+}
