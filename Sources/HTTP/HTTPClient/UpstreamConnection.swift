@@ -97,13 +97,13 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     func close() {
         guard !isClosed else { return }
         isClosed = true
-        exchange = nil
+        let wasBusy: Bool = exchange.take() != nil
         if let timer { upstream.loop.cancel(timer.id) }
         timer = nil
         if !isConnecting { tls?.end() }
         if watched != nil { upstream.loop.deregister(socket.number) }
         watched = nil
-        upstream.closed(self)
+        upstream.closed(self, wasBusy: wasBusy)
     }
 
     // MARK: The socket

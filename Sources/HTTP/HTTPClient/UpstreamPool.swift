@@ -24,6 +24,7 @@ final class UpstreamPool {
     private var waiting: [ActiveRequest] = [] {
         didSet { count { $0.waiting = waiting.count } }
     }
+    private var crowd: CrowdMemory = CrowdMemory()
     private var servesSoon = false
     private var waitingTimer: TimerID?
     /// Whether the upstream's unix socket has no room for a connection, and is tried again soon.
@@ -151,6 +152,7 @@ final class UpstreamPool {
                     upstream: self
                 )
                 count { $0.open += 1 }
+                crowd.grow(to: openConnections)
                 return
             } catch {
                 if error == .tryAgain, case .unix = addresses[index] {
@@ -200,9 +202,12 @@ final class UpstreamPool {
 
     func closeIdle() { for connection in idle { connection.close() } }
 
-    func closed(_ connection: UpstreamConnection) {
-        idle.removeAll { $0 === connection }
+    func closed(_ connection: UpstreamConnection, wasBusy: Bool) {
+        if !wasBusy, let index = idle.firstIndex(where: { $0 === connection }) {
+            idle.remove(at: index)
+        }
         count { $0.open -= 1 }
+        crowd.shrink(to: openConnections)
         if !waiting.isEmpty { serveSoon() }
     }
 

@@ -5,8 +5,6 @@ import CLinux
 /// Gives memory back to the system when most of many connections have closed.
 ///
 /// Otherwise the allocator keeps all memory of closed connections that lies between objects in use.
-///
-/// Each `ServerLoop` has one.
 package struct CrowdMemory {
     /// Fewer connections leave too little behind to be worth a search.
     private static let fewest = 256

@@ -170,7 +170,9 @@ final class LanePlayer {
         case .body(let exchange, let bytes, let isLast): hear(bytes, of: exchange, isLast)
         case .cancelled(let exchange, _), .forgotten(let exchange): forget(exchange)
         case .stopped(let exchange, _): unwritten[exchange] = nil
-        case .writable(let exchange): writeMore(of: exchange)
+        case .writable(let exchange):
+            writeMore(of: exchange)
+            while let next = node.lane.nextWritable() { writeMore(of: next) }
         case .ended(_, .fault(let fault)): fail("the peer is said to break a rule: \(fault)")
         case .ended(_, .notUnderstood): break
         case .dial, .askToDial, .dialRelays, .opened, .ended: break

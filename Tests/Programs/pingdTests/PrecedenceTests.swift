@@ -99,6 +99,7 @@ import Testing
             "http-max-request-line": "99", "http-max-fields": "9", "http-max-header-bytes": "999",
             "http-max-body": "9999", "upstream": "unix:/u", "proxy-methods": "GET,POST",
             "proxy-path": "/api", "proxy-timeout": "3s", "proxy-keep-host": "true",
+            "proxy-streams": "77",
             "proxy-listen": "127.0.0.1:8948", "discover": "n", "ping": "3s", "no-pong": "true",
             "inbox-messages": "5", "inbox-bytes": "4096", "data-dir": "/d",
             "delivery-attempts": "3", "reader-timeout": "2h", "profile": "local", "meta": "a=b",

@@ -84,6 +84,7 @@ package final class LocalServices: Sendable {
             }
             try commit(table, with: settings, &state)
         }
+        proxy?.streams.set(settings.streams)
     }
 
     /// Makes a change that a client asks for; if anything refuses it, nothing changes.
@@ -215,7 +216,7 @@ package final class LocalServices: Sendable {
     package func take(_ call: IncomingCall) -> CallListener {
         let parts: ServiceCall? = ServiceCall(call.body)
         if let parts, let request = admit(to: parts.service, parts.id) {
-            return relay(call, parts.frames, as: request)
+            return relay(call, parts.frames, as: request, for: parts.service)
         }
         let isDraining: Bool =
             parts.map { table.instances(of: $0.service) }?.contains { $0.drain != nil } == true
@@ -246,14 +247,20 @@ package final class LocalServices: Sendable {
         state.withLock { $0.table.application(for: service, id).map(Application.OpenRequest.init) }
     }
 
-    private func relay(_ call: IncomingCall, _ frames: [UInt8], as request: Application.OpenRequest)
+    private func relay(
+        _ call: IncomingCall,
+        _ frames: [UInt8],
+        as request: Application.OpenRequest,
+        for service: ServiceName = .upstream
+    )
         -> CallListener
     {
         let egress: ProxyEgress = ProxyEgress(
             call.handle,
             of: call.caller,
             at: request.application.backend,
-            as: request
+            as: request,
+            for: service
         )
         egress.start(frames, isLast: !call.isStreamed)
         return { egress.receive($0) }

@@ -20,6 +20,8 @@ package struct ServiceSettings: Sendable {
     package var defaults: [InstanceOption: String] = [:]
     /// The node's own listeners as `host:port`, which no registration may name.
     package var listeners: [String] = []
+    /// Open requests and connections of each service.
+    package var streams: Int = StreamLimit.standard
     /// The IP address that the node advertises; `nil` if the system chooses it.
     package var gossipHost: String?
     /// The IP address at which the members know the running node.

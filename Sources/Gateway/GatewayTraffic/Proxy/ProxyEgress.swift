@@ -4,6 +4,7 @@ import HTTP1
 import HTTPClient
 import Memberlist
 import Messaging
+import ServiceRouting
 import Synchronization
 
 /// Relays one call of a member to the application beside this node, and the response back.
@@ -20,11 +21,12 @@ final class ProxyEgress: Sendable {
         _ exchange: CallHandle,
         of caller: String,
         at backend: ProxyBackend,
-        as open: Application.OpenRequest? = nil
+        as open: Application.OpenRequest? = nil,
+        for service: ServiceName = .upstream
     ) {
         self.open = open
         self.exchange = exchange
-        state = Mutex(State(caller: caller, backend: backend))
+        state = Mutex(State(caller: caller, service: service, backend: backend))
     }
 
     func start(_ body: [UInt8], isLast: Bool) { change { $0.start(body, isLast: isLast) } }
@@ -82,7 +84,9 @@ private struct State {
     private static let shortBytes = 60 * 1024
 
     let caller: String
+    let service: ServiceName
     let backend: ProxyBackend
+    var place: StreamPlace?
 
     // The request.
     var reader = RelayReader(.request)
@@ -172,10 +176,16 @@ private struct State {
             isHead = head.method == .head
             switch backend.admit(head, from: caller) {
             case .success(let admitted):
+                place = backend.streams.admit(.instances(of: service.text))
+                guard place != nil else {
+                    backend.counts.broken.increment()
+                    return refuse(.tooManyStreams)
+                }
                 request = (admitted.request, admitted.upstream)
                 address = admitted.address
                 isWhole = head.length == .none
                 guard head.expectsContinue else { return }
+                toCaller.append(.share(service.text))
                 opening = nil
                 toCaller.append(.reply(.ok, body: RelayWriter.proceed, isStreamed: true))
             case .failure(let refused):
@@ -279,6 +289,7 @@ private struct State {
             let isLast = sender.takeAll(into: &body, upTo: Self.shortBytes)
             let isShort = body.count <= ProxyIngress.callBytes
             let first = isShort ? body : Array(body[..<ProxyIngress.callBytes])
+            if !isLast { toCaller.append(.share(service.text)) }
             toCaller.append(.reply(.ok, body: first, isStreamed: !isLast))
             isOver = isLast
             if isLast { return }
@@ -329,6 +340,12 @@ private struct State {
 }
 
 extension RelayRefusal {
+    fileprivate static let tooManyStreams: RelayRefusal = RelayRefusal(
+        .overloaded,
+        "It has too many open requests to the application (--proxy-streams, or its limit of open "
+            + "files); nothing was done."
+    )
+
     fileprivate init(_ error: UpstreamError) {
         let code: Code =
             switch error {

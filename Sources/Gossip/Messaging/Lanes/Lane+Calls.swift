@@ -21,7 +21,7 @@ extension Lane {
         }
         try checkInline(body)
         guard ours.count < peerGrants.calls, !isStreamed || sendingBodies < peerGrants.bodies,
-            hasRoom(for: body.count)
+            hasRoom(forCall: body.count)
         else { throw .full }
         lastOurs += 1
         let id = LaneCallID.ours(lastOurs)
@@ -34,6 +34,7 @@ extension Lane {
         var state = LaneCallState(deadline: deadline, grants: peerGrants)
         let flags = isStreamed ? LaneFlags.stream : 0
         state.frame = outgoing.append(OutgoingFrame(.call, of: id, flags: flags, payload))
+        state.lastFrame = state.frame
         state.sending.isOpen = isStreamed
         if isStreamed { sendingBodies += 1 }
         watch(deadline)
@@ -61,7 +62,7 @@ extension Lane {
         try checkInline(body)
         // A reply without a body always fits: `receiveCall` limits the unacknowledged replies.
         guard !isStreamed || sendingBodies < peerGrants.bodies,
-            body.isEmpty || hasRoom(for: body.count)
+            body.isEmpty || hasRoom(forCall: body.count)
         else { throw .full }
         var payload: [UInt8] = []
         payload.reserveCapacity(2 + body.count)
@@ -75,6 +76,12 @@ extension Lane {
         store(state, .theirs(number))
     }
 
+    /// Calls leave a quarter of the queue to messages.
+    private func hasRoom(forCall bytes: Int) -> Bool {
+        hasRoom(for: bytes) && outgoing.callFrames < settings.queueFrames / 4 * 3
+            && outgoing.callBytes - outgoing.bodyBytes < settings.queueBytes / 2
+    }
+
     private func checkInline(_ body: [UInt8]) throws(LaneSendError) {
         guard body.count <= LaneLimits.inlineBodyBytes else {
             throw .tooLarge(bytes: body.count, limit: LaneLimits.inlineBodyBytes)
@@ -85,10 +92,15 @@ extension Lane {
 
     /// How many bytes of a body may be written now.
     package func room(for call: LaneCallID) -> Int {
-        guard let sending = self[call]?.sending, sending.isOpen,
-            outgoing.count + 64 <= settings.queueFrames
+        guard let sending = self[call]?.sending, sending.isOpen else { return 0 }
+        return min(Int(clamping: sending.limit - sending.sent), roomForBodies)
+    }
+
+    /// How many bytes all bodies together may still queue.
+    var roomForBodies: Int {
+        guard outgoing.count + 64 <= settings.queueFrames,
+            outgoing.callFrames < settings.queueFrames / 4 * 3
         else { return 0 }
-        let credit = Int(clamping: sending.limit - sending.sent)
         // A quarter of the peer's window stays free for messages and calls.
         let wanted: Int = min(sendWindow.size, settings.grownBytes, peerGrants.windowBytes / 4 * 3)
         let extra: Int = max(
@@ -97,22 +109,28 @@ extension Lane {
         )
         let bodies = settings.queuedBodyBytes + extra - outgoing.bodyBytes
         let queue = settings.queueBytes - held.bytes
-        return max(0, min(credit, bodies, queue))
+        return max(0, min(bodies, queue))
     }
 
     /// Queues a piece of a body, of at most `room(for:)` bytes.
     ///
-    /// After the error `full`, a `writable` event follows once there is room.
+    /// After the error `full`, a `writable` event follows once there is room. Bodies with the
+    /// same `share` wait for one turn together.
     package mutating func write(
         _ body: [UInt8],
         to call: LaneCallID,
-        isLast: Bool
+        isLast: Bool,
+        share: String? = nil
     ) throws(LaneSendError) {
         guard var state = self[call], state.sending.isOpen else { throw .over }
         guard isLast || !body.isEmpty else { return }
         guard body.count <= room(for: call) else {
-            if !state.sending.awaitsRoom { awaitingRoom.append(call) }
-            self[call]?.sending.awaitsRoom = true
+            guard state.sending.wait != .room else { throw .full }
+            let credit: Int = Int(clamping: state.sending.limit - state.sending.sent)
+            state.sending.wait = credit <= roomForBodies ? .credit : .room
+            state.sending.share = share
+            if state.sending.wait == .room { awaitingRoom.append(call, of: share) }
+            self[call] = state
             throw .full
         }
         var start = 0
@@ -121,7 +139,7 @@ extension Lane {
             var frame = OutgoingFrame(piece: .body, of: body, at: start..<end)
             frame.exchange = call.word
             frame.flags = isLast && end == body.count ? LaneFlags.stream : 0
-            outgoing.append(frame)
+            state.lastFrame = outgoing.append(frame)
             start = end
         } while start < body.count
         state.sending.sent += UInt64(body.count)
@@ -170,7 +188,9 @@ extension Lane {
         if case .ours = call, !wasWritten(state.frame) {
             // The peer does not know the call, so there is nothing to cancel there.
             let word = call.word
-            outgoing.void { $0.type.belongsToCall && $0.exchange == word }
+            outgoing.void(state.frame...state.lastFrame) {
+                $0.type.belongsToCall && $0.exchange == word
+            }
         } else {
             appendEnding(.cancel, of: call, status)
         }
@@ -214,8 +234,11 @@ extension Lane {
     // MARK: The table of calls
 
     /// The calls that have not ended, in the order of their numbers.
-    var calls: [LaneCallID] {
-        ours.keys.sorted().map { .ours($0) } + theirs.keys.sorted().map { .theirs($0) }
+    var calls: [LaneCallID] { calls { _ in true } }
+
+    func calls(where isWanted: (LaneCallState) -> Bool) -> [LaneCallID] {
+        ours.compactMap { isWanted($1) ? $0 : nil }.sorted().map { .ours($0) }
+            + theirs.compactMap { isWanted($1) ? $0 : nil }.sorted().map { .theirs($0) }
     }
 
     subscript(call: LaneCallID) -> LaneCallState? {
@@ -255,14 +278,17 @@ extension Lane {
 
 /// The state of a call in either direction (docs/internals/lane-protocol.md §8).
 struct LaneCallState: Equatable, Sendable {
+    enum Wait: Equatable, Sendable { case credit, room }
+
     /// The streamed body that this node sends.
     struct Sending: Equatable, Sendable {
         var isOpen = false
         var sent: UInt64 = 0
         /// How many bytes the peer allows in all.
         var limit: UInt64
-        /// Whether a `writable` event is to follow.
-        var awaitsRoom = false
+        /// What is missing for the `writable` event that is to follow.
+        var wait: Wait?
+        var share: String?
     }
 
     /// The streamed body that the peer sends.
@@ -285,6 +311,8 @@ struct LaneCallState: Equatable, Sendable {
     let deadline: Instant?
     /// The number of the frame with the call, if this node has made it.
     var frame: UInt64 = 0
+    /// The number of that frame, or of the latest piece of the body.
+    var lastFrame: UInt64 = 0
     /// Whether the call has a reply, even if the body of the reply continues.
     var isAnswered = false
     var sending: Sending

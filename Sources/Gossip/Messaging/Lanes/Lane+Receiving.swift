@@ -57,25 +57,33 @@ extension Lane {
     mutating func receive(credit limit: UInt64, for call: LaneCallID) throws(LaneFault) {
         guard var state = self[call] else { return try checkWasMade(call) }
         state.sending.limit = max(state.sending.limit, limit)
+        endWaitForCredit(of: call, &state)
         self[call] = state
         offerRoom()
     }
 
-    /// Reports each waiting body that has room for a full frame, or for all of its credit.
-    mutating func offerRoom() {
-        guard !awaitingRoom.isEmpty else { return }
-        let waiting = awaitingRoom
-        awaitingRoom = []
-        for call in waiting {
-            guard let sending = self[call]?.sending, sending.awaitsRoom else { continue }
-            let credit = Int(clamping: sending.limit - sending.sent)
-            guard room(for: call) >= min(LaneLimits.pieceBytes, max(1, credit)) else {
-                awaitingRoom.append(call)
+    /// Queues a body that has waited for credit; it may still have to wait for room.
+    mutating func endWaitForCredit(of call: LaneCallID, _ state: inout LaneCallState) {
+        guard state.sending.wait == .credit, state.sending.limit > state.sending.sent else {
+            return
+        }
+        state.sending.wait = .room
+        awaitingRoom.append(call, of: state.sending.share)
+    }
+
+    mutating func offerRoom() { if let call = nextWritable() { events.append(.writable(call)) } }
+
+    /// Takes the body whose turn it is, while there is room for a full frame.
+    package mutating func nextWritable() -> LaneCallID? {
+        guard !awaitingRoom.isEmpty, roomForBodies >= LaneLimits.pieceBytes else { return nil }
+        while let call = awaitingRoom.popFirst() {
+            guard self[call]?.sending.isOpen == true, self[call]?.sending.wait == .room else {
                 continue
             }
-            self[call]?.sending.awaitsRoom = false
-            events.append(.writable(call))
+            self[call]?.sending.wait = nil
+            return call
         }
+        return nil
     }
 
     // MARK: Frames of calls
@@ -124,7 +132,9 @@ extension Lane {
             let method = String(validating: content[5..<end], as: UTF8.self)
         else { throw .frameMalformed(.call) }
         // The second limit is for a peer that does not acknowledge the replies to its calls.
-        guard theirs.count < settings.grants.calls, outgoing.count < 2 * settings.queueFrames else {
+        guard theirs.count < settings.grants.calls,
+            outgoing.count < 2 * max(settings.queueFrames, settings.grants.calls)
+        else {
             throw .tooManyCalls
         }
         lastTheirs = number

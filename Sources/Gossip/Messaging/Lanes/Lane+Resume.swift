@@ -113,6 +113,7 @@ extension Lane {
         for call in calls {
             guard var state = self[call] else { continue }
             state.sending.limit = max(state.sending.limit, UInt64(peerGrants.bodyWindowBytes))
+            endWaitForCredit(of: call, &state)
             if state.receiving.isOpen, state.receiving.granted > window {
                 scheduleCredit(for: call, &state)
             }

@@ -20,7 +20,7 @@ package struct Lane: Equatable, Sendable {
     var outgoing = OutgoingFrames()
     var incoming = IncomingFrames()
     /// The window that the peer grants.
-    var peerGrants = LaneLimits.least
+    package internal(set) var peerGrants = LaneLimits.least
     /// The events of the present call into this lane or its connection.
     var events: [LaneEvent] = []
 
@@ -34,7 +34,7 @@ package struct Lane: Equatable, Sendable {
     var sendingBodies = 0
     var receivingBodies = 0
     /// Calls whose body waits for room, to get a `writable` event.
-    var awaitingRoom: [LaneCallID] = []
+    var awaitingRoom: WriterQueue = WriterQueue()
     /// Calls for which the next records carry a credit frame.
     var creditsDue: [LaneCallID] = []
     /// A time before which no call expires.
@@ -245,7 +245,7 @@ extension Lane {
 
     private mutating func expireCalls(at now: Instant) {
         earliestDeadline = nil
-        for call in calls {
+        for call in calls(where: { $0.deadline != nil }) {
             guard let deadline = self[call]?.deadline else { continue }
             guard deadline <= now else {
                 watch(deadline)

@@ -246,7 +246,10 @@ extension Lane {
     /// over.
     fileprivate func isAcknowledgementDue(at now: Instant) -> Bool {
         incoming.awaitsAcknowledgement
-            || incoming.unacknowledgedBytes >= settings.grants.windowBytes / 4
+            || incoming.unacknowledgedBytes >= min(
+                settings.grants.windowBytes,
+                settings.queuedBodyBytes
+            ) / 4
             || incoming.accepted - incoming.acknowledged >= settings.grants.windowFrames / 4
             || acknowledgementDue.map { $0 <= now } ?? false
     }

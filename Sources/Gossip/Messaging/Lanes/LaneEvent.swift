@@ -26,7 +26,7 @@ package enum LaneEvent: Equatable, Sendable {
     case forgotten(LaneCallID)
     /// The peer refuses the rest of the body that this node sends. The call continues.
     case stopped(LaneCallID, LaneStatus)
-    /// There is room for a body again after `LaneSendError.full`.
+    /// There is room for a body again after `LaneSendError.full`; `Lane.nextWritable()` has more.
     case writable(LaneCallID)
     /// A connection has ended. The lane continues, and asks for a new connection when it needs one.
     case ended(LaneConnectionID, LaneEnd)

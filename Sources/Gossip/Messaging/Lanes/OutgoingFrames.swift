@@ -22,6 +22,9 @@ struct OutgoingFrames: Equatable, Sendable {
     private(set) var inFlightBytes = 0
     /// Bytes of the streamed bodies.
     private(set) var bodyBytes = 0
+    /// The frames of calls, replies and their bodies.
+    private(set) var callFrames: Int = 0
+    private(set) var callBytes: Int = 0
     /// The topic that the present connection has announced last.
     private var topic: String?
     /// Whether any frame has had a topic; until then, no topics are compared.
@@ -43,6 +46,9 @@ struct OutgoingFrames: Equatable, Sendable {
 
     private mutating func count(_ frame: OutgoingFrame, _ sign: Int) {
         bytes += sign * frame.byteCount
+        guard frame.type.belongsToCall else { return }
+        callFrames += sign
+        callBytes += sign * frame.byteCount
         if frame.type == .body { bodyBytes += sign * frame.byteCount }
     }
 
@@ -139,6 +145,13 @@ struct OutgoingFrames: Equatable, Sendable {
     /// Replaces the frames for which `isObsolete` holds by void frames.
     mutating func void(where isObsolete: (OutgoingFrame) -> Bool) {
         for index in frames.indices where isObsolete(frames[index]) { void(at: index) }
+    }
+
+    /// The same among frames that were never written.
+    mutating func void(_ numbers: ClosedRange<UInt64>, where isObsolete: (OutgoingFrame) -> Bool) {
+        for number in numbers where isObsolete(frames[Int(number - first)]) {
+            void(at: Int(number - first))
+        }
     }
 
     private mutating func void(at index: Int) {

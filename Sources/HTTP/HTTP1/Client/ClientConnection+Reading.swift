@@ -91,6 +91,8 @@ extension ClientConnection {
         guard content.isEmpty else { return .body(content) }
         if let fault { return fail(.malformed(ResponseFault(fault, limits: limits))) }
         if reader.isComplete || (peerHasEnded && endsWithConnection) { return end(at: now) }
+        // An idle stream keeps no buffer.
+        if consumed == input.count { (input, consumed) = ([], 0) }
         return peerHasEnded ? fail(.closed) : nil
     }
 

@@ -56,8 +56,12 @@ package struct RelayReader: Sendable {
 
     /// The next event, if it has arrived.
     package mutating func next() throws(RelayFault) -> RelayEvent? {
+        guard input.count > index else {
+            // An idle stream keeps no buffer.
+            (input, index) = ([], 0)
+            return nil
+        }
         if contentLeft > 0 { return takeContent() }
-        guard input.count > index else { return nil }
         guard state != .done else { throw .incomplete }
         guard let type = RelayFrameType(rawValue: input[index]), mayCome(type) else {
             throw .unexpectedType

@@ -50,7 +50,7 @@ package struct ServerConnection: ~Copyable, Sendable {
     /// When the last byte of a body arrived.
     var lastProgress: Instant
     /// When the peer last took a byte of a response.
-    var lastWrite: Instant
+    package internal(set) var lastWrite: Instant
 
     var input: [UInt8] = []
     /// Bytes of `input` that have been parsed.
@@ -243,6 +243,9 @@ package struct ServerConnection: ~Copyable, Sendable {
 
     /// Bytes that are to be written.
     package var unsentCount: Int { output.count + tail.count - written }
+
+    /// Those of them that no other connection shares.
+    package var ownUnsentCount: Int { max(0, output.count - written) }
 
     /// Calls `body` with the unsent bytes in two parts; each may be empty.
     package func withUnsent(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void) {

@@ -37,6 +37,7 @@ final class ServerLoop {
     var isHeartbeatDue = false
     var isHeartbeatSet = false
     var handshakes = HandshakeQueue()
+    var slowReaders: SlowReaders = SlowReaders()
     var listener: Listener?
     private(set) var sessions: [SessionID: Session] = [:]
     private var turnedAway = 0
@@ -191,6 +192,7 @@ final class ServerLoop {
             counters.connections.decrement()
             context.addresses.release(session.address)
         }
+        slowReaders.remove(session.id)
         crowd.shrink(to: sessions.count)
         if isEnding, sessions.isEmpty { loop.stop() }
     }

@@ -180,22 +180,3 @@ final class ActiveExchange {
         progress(at: now)
     }
 }
-
-/// Ends what takes too long, with one timer for each connection.
-extension Session {
-    /// Sets the timer for the next deadline.
-    ///
-    /// A timer that is too early stays, and is set again when it fires: this saves a timer for each
-    /// request.
-    func arm(_ deadline: Instant?) {
-        var next = deadline
-        if let deadline = pending?.deadline { next = min(next ?? deadline, deadline) }
-        if let deadline = exchange?.deadline { next = min(next ?? deadline, deadline) }
-        guard let next else { return }
-        if let timer {
-            guard next < timer.instant else { return }
-            server.loop.cancel(timer.id)
-        }
-        timer = (server.loop.schedule(at: next, for: self), next)
-    }
-}

@@ -207,6 +207,7 @@ class Session: ReadinessHandler, DeadlineHandler {
             return close()
         }
         arm(state.deadline)
+        if state.demand.writes || !server.slowReaders.isEmpty { evictSlowReaders() }
     }
 
     func watch(reads: Bool, writes: Bool) throws(Errno) {
@@ -381,18 +382,5 @@ class Session: ReadinessHandler, DeadlineHandler {
         pending = nil
     }
 
-    func deadlineHasCome() {
-        timer = nil
-        guard !isClosed else { return }
-        connection.borrow(from: &server.buffers)
-        pump(connection.advance(to: now))
-        if !isClosed, let pending, pending.isOverdue(at: now) {
-            switch pending.kind {
-            case .later(_, let onDeadline): answer(pending, with: onDeadline())
-            case .parked: checkParked(last: true)
-            }
-        }
-        checkExchangeDeadline()
-        endTurn()
-    }
+    func deadlineHasCome() { endWhatIsOverdue() }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import DequeModule
 import Determinism
 import Messaging
 import Reactor
@@ -45,6 +44,10 @@ final class CallEndpoint: DeadlineHandler {
     private(set) var failsFast: Bool = false
     /// See `CallOrder.needsRoute`.
     private(set) var needsRoute: Bool = false
+    /// See `CallOrder.share`.
+    private(set) var share: String?
+    /// What this call has of `PeerLane.shares`.
+    private var place: (share: String, isStreamed: Bool)?
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
@@ -55,13 +58,7 @@ final class CallEndpoint: DeadlineHandler {
     }
     /// The reply, while the lane has no room for it.
     private var delayedReply: OutgoingReply?
-    /// The pieces of the body that the lane has not taken.
-    private var pending: Deque<[UInt8]> = []
-    private var pendingBytes = 0
-    /// Whether `pending` ends with the last piece.
-    private var hasLast = false
-    /// Bytes of `pending` that came with the call or reply, so that `taken` does not report them.
-    private var unreportedBytes = 0
+    private var unsent: SendBuffer = SendBuffer()
 
     init(_ id: CallID, _ observer: CallObserver, on peer: PeerLane?, of calls: NodeCalls) {
         self.id = id
@@ -81,12 +78,18 @@ final class CallEndpoint: DeadlineHandler {
     /// Calls a method of the other node, at once or when the lane has room.
     func call(_ order: CallOrder, at now: Instant) {
         var order = order
-        keepExcess(of: &order.body, isStreamed: &order.isStreamed)
+        unsent.keepExcess(of: &order.body, isStreamed: &order.isStreamed)
         isSending = order.isStreamed
         deadline = order.timeout.map { now + $0 }
         (failsFast, needsRoute) = (order.failsFast, order.needsRoute)
         if failsFast { peer?.lane.dialer.endPause(at: now) }
         route = .waiting(order)
+        if let name = order.share, let peer {
+            guard peer.shares.take(name, isStreamed: isSending, on: peer.lane) else {
+                return end(.overloaded)
+            }
+            (share, place) = (name, (name, isSending))
+        }
         guard !retry(at: now) else { return }
         guard peer?.wait(self) == true else { return end(.overloaded) }
         if let deadline { timer = calls.loop.schedule(at: deadline, for: self) }
@@ -107,18 +110,6 @@ final class CallEndpoint: DeadlineHandler {
     func accept(_ call: LaneCall) {
         route = .lane(.theirs(call.number))
         isReceiving = call.isStreamed
-    }
-
-    /// Moves what does not fit into the frame of a call or reply to `pending`.
-    private func keepExcess(of body: inout [UInt8], isStreamed: inout Bool) {
-        guard body.count > LaneLimits.inlineBodyBytes else { return }
-        let excess = Array(body[LaneLimits.inlineBodyBytes...])
-        body.removeSubrange(LaneLimits.inlineBodyBytes...)
-        hasLast = !isStreamed
-        isStreamed = true
-        pending.append(excess)
-        pendingBytes += excess.count
-        unreportedBytes = excess.count
     }
 
     /// Tries again to send the call or reply for which the lane had no room.
@@ -176,6 +167,7 @@ final class CallEndpoint: DeadlineHandler {
             isReceiving = false
             if let other { other.stopped(status) } else { onLane { $0.stop($1, status) } }
             closeIfComplete()
+        case .share(let name): share = name
         case .cancel(let status): cancel(status)
         case .withdraw(let evenIfSent): if peer != nil, evenIfSent || !wasSent { lost() }
         }
@@ -210,7 +202,7 @@ final class CallEndpoint: DeadlineHandler {
         }
         guard let peer else { return }
         var reply = reply
-        keepExcess(of: &reply.body, isStreamed: &reply.isStreamed)
+        unsent.keepExcess(of: &reply.body, isStreamed: &reply.isStreamed)
         isSending = reply.isStreamed
         guard !send(reply, on: peer) else { return }
         delayedReply = reply
@@ -237,19 +229,17 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     private func write(_ bytes: [UInt8], isLast: Bool) {
-        guard isSending, !hasLast, isLast || !bytes.isEmpty else { return }
-        guard pendingBytes - unreportedBytes + bytes.count <= CallHandle.writeWindow else {
+        guard isSending, !unsent.hasLast, isLast || !bytes.isEmpty else { return }
+        guard unsent.admit(bytes.count, isLast: isLast) else {
             if let other { other.end(.cancelled) } else { onLane { $0.cancel($1, .failed) } }
             return end(.cancelled)
         }
-        pendingBytes += bytes.count
-        hasLast = isLast
         if let other {
             if isLast { isSending = false }
             other.received(bytes, isLast: isLast)
             return closeIfComplete()
         }
-        pending.append(bytes)
+        unsent.append(bytes)
         pump()
     }
 
@@ -260,22 +250,8 @@ final class CallEndpoint: DeadlineHandler {
         guard isSending else { return closeIfComplete() }
         peer.updateLoan()
         defer { peer.updateLoan() }
-        var count = 0
-        while let piece = pending.first {
-            let room = peer.lane.room(for: call)
-            let fits = piece.count <= room
-            guard fits || room >= LaneLimits.pieceBytes else { break }
-            let part = fits ? piece : Array(piece[..<room])
-            let isLast = fits && hasLast && pending.count == 1
-            guard (try? peer.lane.write(part, to: call, isLast: isLast)) != nil else { break }
-            count += part.count
-            if fits { pending.removeFirst() } else { pending[0].removeFirst(room) }
-            if isLast { isSending = false }
-        }
-        if let piece = pending.first {
-            // This write fails, and so has the lane report when there is room.
-            try? peer.lane.write(piece, to: call, isLast: false)
-        }
+        let count: Int = unsent.write(to: &peer.lane, call, share: share)
+        if unsent.isWritten { isSending = false }
         if count > 0 { taken(count) }
         closeIfComplete()
     }
@@ -313,19 +289,15 @@ final class CallEndpoint: DeadlineHandler {
     func stopped(_ status: LaneStatus) {
         guard !isEnded, isSending else { return }
         isSending = false
-        pending = []
-        pendingBytes = 0
+        unsent = SendBuffer()
         observer.receive(.stopped(status))
         closeIfComplete()
     }
 
     /// The lane, or the other end at this node, has taken some of the body.
     private func taken(_ count: Int) {
-        let count = min(count, pendingBytes)
-        pendingBytes -= count
-        let unreported = min(count, unreportedBytes)
-        unreportedBytes -= unreported
-        if count > unreported { observer.receive(.taken(count - unreported)) }
+        let written: Int = unsent.taken(count)
+        if written > 0 { observer.receive(.taken(written)) }
     }
 
     /// The other node has cancelled the call, or its deadline has passed.
@@ -382,9 +354,12 @@ final class CallEndpoint: DeadlineHandler {
 
     private func close() {
         if case .lane(let call) = route { peer?.calls[call] = nil }
+        if let place = place.take() {
+            peer?.shares.release(place.share, isStreamed: place.isStreamed)
+        }
         route = .ended
         (unread, bufferedBytes) = (ReceiveBuffer(), 0)
-        pending = []
+        unsent.removePieces()
         delayedReply = nil
         cancelTimer()
         observer.close()

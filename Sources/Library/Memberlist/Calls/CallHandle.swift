@@ -25,6 +25,8 @@ package struct CallHandle: Sendable {
         /// Gives up a call to a member that does not answer; `CallEvent.ended` says whether the
         /// member may have it. Unless `evenIfSent`, a call that it may have continues.
         case withdraw(evenIfSent: Bool)
+        /// Gives a reply what `CallOrder.share` gives a call: its turns on a lane that is full.
+        case share(String)
 
         /// Bytes of the body.
         fileprivate var size: Int {

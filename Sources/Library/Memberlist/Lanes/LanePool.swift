@@ -26,6 +26,12 @@ final class LanePool {
         (settings.grants.windowFrames, settings.queueFrames) = (32_768, 32_768)
         return settings
     }()
+    /// A gateway has a call for each stream that it relays.
+    private static let gatewaySettings: LaneSettings = {
+        var settings: LaneSettings = LanePool.settings
+        (settings.grants.calls, settings.grants.bodies) = (65_535, 65_535)
+        return settings
+    }()
     /// Bytes that one read takes at most.
     private static let bufferBytes = 256 << 10
 
@@ -129,7 +135,7 @@ final class LanePool {
             from: node.participant.name,
             to: member.name,
             epoch: newEpoch(),
-            settings: Self.settings,
+            settings: node.delegate == nil ? Self.settings : Self.gatewaySettings,
             seed: generator.next(),
             journal: formerPositions[member.name]
                 ?? node.delegate?.storedPosition(of: member.name.text),

@@ -26,6 +26,7 @@ final class PeerLane: DeadlineHandler {
     let messages: LaneMessages = LaneMessages()
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
+    var shares: CallShares = CallShares()
     /// Calls and replies for which the lane had no room, oldest first.
     private var stalled: Deque<CallEndpoint> = []
     /// The member's announcement that it has lanes; without it, the member is not dialled.
@@ -211,6 +212,7 @@ final class PeerLane: DeadlineHandler {
             }
         }
         if !arrived.isEmpty { pool.deliver(arrived, from: self) }
+        while !isDropped, let call = lane.nextWritable() { calls[call]?.pump() }
         touch()
     }
 
@@ -243,7 +245,10 @@ final class PeerLane: DeadlineHandler {
 
     /// Lets a call or a reply wait until the lane has room; returns `false` if too many wait.
     func wait(_ call: CallEndpoint) -> Bool {
-        guard !isDropped, stalled.count < Self.stalledLimit else { return false }
+        // A reply, and a call with a share, were admitted when they began.
+        let isAdmitted: Bool = call.share != nil || call.callersLane != nil
+        let limit: Int = Self.stalledLimit + (isAdmitted ? lane.settings.grants.calls : 0)
+        guard !isDropped, stalled.count < limit else { return false }
         stalled.append(call)
         touch()
         return true

@@ -154,6 +154,12 @@ enum ApplicationSettings: SettingGroup {
             .help(
                 "How long the application may take to begin its response; then 504. (default: 1m)"
             ),
+        Setting("proxy-streams", \.services.streams, .number(1...1_000_000))
+            .reloadable(by: .services)
+            .help(
+                "Open requests, WebSockets and forwarded connections for each service; more are "
+                    + "refused. (default: 16384)"
+            ),
         Setting("proxy-keep-host", \.proxy.keepsHost, .on)
             .help(
                 "Send the client's Host header to the application, instead of the "
