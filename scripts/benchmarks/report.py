@@ -46,6 +46,7 @@ SHAPES: dict[str, str] = {"text": "to, text", "swapped": "text, to", "json": "to
 LINK_FAULTS = {"forgotten": "connection forgotten", "cut": "link cut", "outward": "A to B dropped",
                "backward": "B to A dropped", "dialling": "only B can dial",
                "rejected": "link rejects", "relay": "link cut, third member killed"}
+STREAMS = {"upgrade": "WebSockets", "events": "event streams", "tcp": "forwards"}
 SERVERS = {"gunicorn": "gunicorn", "uvicorn": "uvicorn", "go": "Go server"}
 PLACES = {1: "one host", 3: "three hosts"}
 DISTANCES = {"unlimited": "80 ms", "limited": "80 ms, 50 Mbit/s"}
@@ -156,6 +157,24 @@ ROWS = [
         "few-proxy-cpu", ratio_at_most=1.15),
     Row("the same among 1,000 members", "services", "many-service-cpu", "us", "pingd",
         "many-proxy-cpu", ratio_at_most=1.15),
+    Row("public GET of 1 KiB, CPU of both hops", "traffic", "cpu", "us", "haproxy",
+        ratio_at_most=1),
+    Row("the same with an access log (other: without)", "traffic", "logged-cpu", "us", "pingd",
+        "cpu", ratio_at_most=1.1),
+    Row("one public request alone, p50", "traffic", "alone-p50", "ms", "haproxy",
+        ratio_at_most=1.3),
+    *(Row(f"1 GiB {way}, {title}", "traffic", f"{kind}-{way}", "ms", "haproxy", ratio_at_most=1.1)
+      for kind, title in [("http", "by HTTP"), ("tcp", "by --forward")] for way in ["down", "up"]),
+    Row("a small request beside eight downloads, p50", "traffic", "beside-p50", "ms", "haproxy",
+        ratio_at_most=1),
+    *(row for kind, title in STREAMS.items() for row in [
+        Row(f"10,000 {title}, memory of each at both hops", "streams", f"{kind}-each", "KiB",
+            "haproxy", at_most=16),
+        Row("a request beside them, CPU (other: before)", "streams", f"{kind}-with-cpu", "us",
+            "pingd", f"{kind}-without-cpu", ratio_at_most=1.1),
+        Row("the same, p50", "streams", f"{kind}-with-p50", "ms", "pingd", f"{kind}-without-p50",
+            ratio_at_most=1.1),
+    ]),
     *(row for fault, title in FAULTS.items() for row in [
         Row(f"{title}, GETs that fail", "failover", f"{fault}-GET-failed", "", "haproxy",
             at_most=0),

@@ -66,8 +66,8 @@ struct LaneBench: ~Copyable {
 
     private init(
         _ workload: Workload,
-        _ a: Lane,
-        _ b: Lane,
+        _ a: consuming Lane,
+        _ b: consuming Lane,
         _ dialler: consuming LaneConnection,
         _ listener: consuming LaneConnection
     ) {

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# What scripts/bench measures of visitors' traffic; sourced by it, after proxies.bash. Two hops lead
+# to the applications: two nodes with a gossip key, or two haproxy with TLS between them. The site
+# is nginx, and the chat is streams.py.
+
+# Ports above base: the chat, the first hop, and the second of haproxy.
+chat_offset=41 public_offset=42 site_forward_offset=43 chat_forward_offset=44 to_second_hop=4
+
+at() { echo "127.0.0.1:$((base + $1))"; }
+
+# run_haproxy NAME SECTIONS
+run_haproxy() {
+    cat > "$scratch/$1.cfg" <<TEXT
+global
+    maxconn $((($(ulimit -n) - 200) / 2))
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 5m
+    timeout server 5m
+$2
+TEXT
+    "$(command -v haproxy || echo /usr/sbin/haproxy)" -q -f "$scratch/$1.cfg" &
+    started+=($!)
+}
+
+# haproxy_sections FROM BIND_OPTIONS SITE CHAT SITE_TCP CHAT_TCP SERVER_OPTIONS
+haproxy_sections() {
+    cat <<TEXT
+listen site
+    bind $(at $((public_offset + $1))) $2
+    option forwardfor
+    use_backend chat if { hdr(host) chat.test }
+    server next $(at "$3") $7
+backend chat
+    server next $(at "$4") $7
+listen site-tcp
+    mode tcp
+    bind $(at $((site_forward_offset + $1))) $2
+    server next $(at "$5") $7
+listen chat-tcp
+    mode tcp
+    bind $(at $((chat_forward_offset + $1))) $2
+    server next $(at "$6") $7
+TEXT
+}
+
+run_haproxy_hops() {
+    local second=$((public_offset + to_second_hop))
+    make_certificate
+    run_haproxy front "$(haproxy_sections 0 '' "$second" "$second" $((second + 1)) \
+        $((second + 2)) 'ssl verify none')"
+    run_haproxy back "$(haproxy_sections "$to_second_hop" "ssl crt $scratch/tls.pem" \
+        "$application_offset" "$chat_offset" "$application_offset" "$chat_offset" '')"
+}
+
+# run_node_hops KIND [OPTION OF THE FIRST...]
+run_node_hops() {
+    local site chat
+    site=$(at "$application_offset") chat=$(at "$chat_offset")
+    make_keyring
+    "${!1}" --name front --bind "$(at 0)" --http "$(at "$to_http")" --keyring "$scratch/keyring" \
+        --public-listen "$(at "$public_offset")" --publish site.test=site --publish chat.test=chat \
+        --forward "$(at "$site_forward_offset")=site-tcp" \
+        --forward "$(at "$chat_forward_offset")=chat-tcp" "${@:2}" &> "$scratch/front.log" &
+    started+=($!)
+    wait_ready $((base + to_http)) /readyz
+    "${!1}" --name back --bind "$(at 1)" --http "$(at $((to_http + 1)))" --join "$(at 0)" \
+        --keyring "$scratch/keyring" --service "site=http://$site" --service "chat=http://$chat" \
+        --service "site-tcp=tcp://$site" --service "chat-tcp=tcp://$chat" \
+        --service-allow site-tcp=front --service-allow chat-tcp=front &> "$scratch/back.log" &
+    started+=($!)
+}
+
+# visit HOST OFFSET PATH [CURL OPTION...]
+visit() {
+    curl --silent --fail --max-time 120 --output /dev/null --header "Host: $1.test" "${@:4}" \
+        "http://$(at "$2")$3"
+}
+
+all_ways_lead_on() {
+    visit site "$public_offset" /small && visit site "$site_forward_offset" /small &&
+        visit chat "$public_offset" / && visit chat "$chat_forward_offset" /
+}
+
+# run_hops KIND [OPTION...]: the applications and both hops, whose pids are then in hops.
+run_hops() {
+    make_application
+    run_application "$application"
+    python3 scripts/benchmarks/streams.py serve $((base + chat_offset)) &
+    started+=($!)
+    if is_pingd "$1"; then run_node_hops "$@"; else run_haproxy_hops; fi
+    hops=("${started[@]:2}")
+    wait_for 20 all_ways_lead_on || { echo 'bench: the applications are not reached' >&2; exit 1; }
+}
+
+# load_site PREFIX WRK_OPTION...: each request has a URL of its own, and a browser's headers.
+load_site() {
+    load "${hops[*]}" "$1" "$members_seconds" "${@:2}" --script scripts/benchmarks/varied.lua \
+        --header 'Host: site.test' --header 'Accept: text/html,application/xml;q=0.9,*/*;q=0.8' \
+        --header 'User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101' \
+        --header 'Accept-Language: en-US,en;q=0.5' --header "Cookie: session=$RANDOM$RANDOM" \
+        "http://$(at "$public_offset")/small?page="
+}
+
+# time_visit NAME ARGUMENT...: the median of three visits.
+time_visit() {
+    local i
+    for i in 1 2 3; do visit "${@:2}" --write-out '%{time_total}\n' || exit 1; done | sort -n |
+        awk -v name="$1" 'NR == 2 { print name, $1 * 1000 }'
+}
+
+measure_traffic() {
+    local alone=(--threads 1 --connections 1) downloads
+    run_hops "$1"
+    truncate --size "${bulk_mib}M" "$application/large"
+    cat "$application/large" > /dev/null
+    load_site alone- "${alone[@]}"
+    time_visit http-down site "$public_offset" /large
+    time_visit tcp-down site "$site_forward_offset" /large
+    time_visit http-up chat "$public_offset" /large --upload-file "$application/large"
+    time_visit tcp-up chat "$chat_forward_offset" /large --upload-file "$application/large"
+    wrk --threads 1 --connections 8 --duration $((members_seconds + 2)) --timeout 60 \
+        --header 'Host: site.test' "http://$(at "$public_offset")/large" > /dev/null &
+    downloads=$!
+    sleep 1
+    load_site beside- "${alone[@]}"
+    wait "$downloads"
+    load_site '' "${wrk_members[@]}"
+    end_all_nodes
+    is_pingd "$1" || return 0
+    run_hops "$1" --access-log "$scratch/access.log"
+    load_site logged- "${wrk_members[@]}"
+    end_all_nodes
+    rm "$scratch/access.log"
+}
+
+hops_kib() { echo $(($(private_kib "${hops[0]}") + $(private_kib "${hops[1]}"))); }
+
+measure_streams() {
+    local kind before offset count=$parked most=$((($(ulimit -n) - 400) / 2))
+    # haproxy needs two descriptors for each.
+    is_pingd "$1" || ((count <= most)) || count=$most
+    for kind in upgrade events tcp; do
+        run_hops "$1"
+        load_site "$kind-without-" "${wrk_members[@]}"
+        before=$(hops_kib) offset=$public_offset
+        [[ $kind != tcp ]] || offset=$chat_forward_offset
+        : > "$scratch/streams"
+        python3 scripts/benchmarks/streams.py "$kind" $((base + offset)) "$count" \
+            > "$scratch/streams" &
+        started+=($!)
+        wait_for 180 grep -q open "$scratch/streams" ||
+            { echo "bench: $count streams did not open" >&2; exit 1; }
+        awk "BEGIN { print \"$kind-each\", ($(hops_kib) - $before) / $count }"
+        load_site "$kind-with-" "${wrk_members[@]}"
+        kill -USR1 "${started[-1]}"
+        wait "${started[-1]}"
+        unset 'started[-1]'
+        end_all_nodes
+    done
+}
