@@ -8,6 +8,7 @@ extension StringProtocol {
     /// The parts between the separators, also the empty ones.
     ///
     /// The last of `count` parts has the rest of the text.
+    @specialized(where Self == String)
     package func parts(separatedBy separator: Unicode.Scalar, atMost count: Int = .max) -> [String]
     {
         utf8.split(
@@ -19,6 +20,7 @@ extension StringProtocol {
     }
 
     /// The text up to the first separator; all of it if it has no separator.
+    @specialized(where Self == String)
     package func part(before separator: Unicode.Scalar) -> String {
         String(decoding: utf8.prefix { $0 != UInt8(ascii: separator) }, as: UTF8.self)
     }

@@ -79,8 +79,8 @@ import Testing
         pair.settle()
         pair.advance(by: .seconds(1))
         pair.settle()
-        #expect(pair.a.lane.isIdle)
-        #expect(pair.b.lane.isIdle)
+        #expect(pair.a.lane.isIdle == true)
+        #expect(pair.b.lane.isIdle == true)
     }
 
     @Test func `whoever is called gives up when the budget is used up`() throws {
@@ -154,8 +154,8 @@ import Testing
         #expect(events.a.contains(.body(made, [4], isLast: true)))
         pair.advance(by: .milliseconds(25))
         pair.settle()
-        #expect(pair.a.lane.isIdle)
-        #expect(pair.b.lane.isIdle)
+        #expect(pair.a.lane.isIdle == true)
+        #expect(pair.b.lane.isIdle == true)
     }
 
     @Test func `whoever wants no more of a body says so, and what was under way is left out`()
@@ -180,8 +180,8 @@ import Testing
         #expect(throws: LaneSendError.over) { try pair.a.lane.write([1], to: made, isLast: true) }
         pair.advance(by: .milliseconds(25))
         pair.settle()
-        #expect(pair.a.lane.isIdle)
-        #expect(pair.b.lane.isIdle)
+        #expect(pair.a.lane.isIdle == true)
+        #expect(pair.b.lane.isIdle == true)
     }
 
     @Test func `calls go on after a break, and are forgotten when the peer begins anew`() throws {

@@ -351,7 +351,7 @@ import WireSecurity
         pair.dialler.write(.max, at: pair.now)
         let events = pair.dialler.receiveEnd(isBroken: false, at: pair.now)
         #expect(ends(events) == [.notUnderstood])
-        #expect(!pair.a.lane.wasWritten(message))
+        #expect(pair.a.lane.wasWritten(message) == false)
     }
 
     @Test func `a peer that says nothing to an opening is given up`() {

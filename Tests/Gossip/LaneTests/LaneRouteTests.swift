@@ -131,7 +131,7 @@ import Wire
         #expect(mesh[way].lane.dialer.unreachableSince != nil)
         let heldBack = try mesh[way].lane.send([2])
         mesh.run(for: .seconds(60))
-        #expect(!mesh[way].lane.wasWritten(heldBack))
+        #expect(mesh[way].lane.wasWritten(heldBack) == false)
         mesh.faults = [:]
         #expect(try delivers(in: mesh))
         #expect(mesh[way].lane.dialer.unreachableSince == nil)

@@ -137,7 +137,7 @@ import Testing
         #expect(said.hex == vector.acceptorRecordsHex[0].description)
         let last = feed(vector.dialerRecordsHex[1].bytes, to: &connection, &lane, by: size)
         #expect(last == [.accepted(through: 2)])
-        #expect(lane.isIdle)
+        #expect(lane.isIdle == true)
     }
 
     @Test(arguments: vectors.conversations.indices)

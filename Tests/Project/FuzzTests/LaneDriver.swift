@@ -30,7 +30,7 @@ struct LaneDriver: ~Copyable {
     private var connection: LaneConnection
     private var record = Record()
 
-    private init(_ lane: Lane, _ connection: consuming LaneConnection) {
+    private init(_ lane: consuming Lane, _ connection: consuming LaneConnection) {
         self.lane = lane
         self.connection = connection
     }

@@ -9,8 +9,7 @@ import Synchronization
 
 /// Relays one call of a member to the application beside this node, and the response back.
 ///
-/// Events come from the node's thread and from the upstream client's; see `ProxyIngress` for the
-/// lock.
+/// Events come from the call and from the upstream's client; see `ProxyIngress` for the lock.
 final class ProxyEgress: Sendable {
     private let exchange: CallHandle
     private let state: Mutex<State>

@@ -10,7 +10,9 @@ package import Wire
 /// time, each a `LaneConnection`. Messages arrive in order, and each once unless a node restarts.
 /// The lane keeps what it sends until the peer has accepted it. What it receives counts against its
 /// window until the application accepts it.
-package struct Lane: Equatable, Sendable {
+///
+/// Not copyable: the compiler would copy it several times for each call.
+package struct Lane: ~Copyable, Sendable {
     /// The name of this node.
     package let name: MemberName
     package let peer: MemberName

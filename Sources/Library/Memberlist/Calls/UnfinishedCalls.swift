@@ -53,7 +53,7 @@ private struct UnfinishedCalls {
     private mutating func haveEnded() -> Bool {
         calls.removeAll(where: \.isEnded)
         guard calls.isEmpty else { return false }
-        let lastFrames = self.lastFrames ?? lanes.map(\.lane.lastNumber)
+        let lastFrames = self.lastFrames ?? lanes.map { $0.lane.lastNumber }
         self.lastFrames = lastFrames
         return zip(lanes, lastFrames).allSatisfy { peer, frame in
             peer.lane.current == nil || peer.lane.isAcknowledged(frame)

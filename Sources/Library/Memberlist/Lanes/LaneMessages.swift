@@ -114,7 +114,7 @@ final class LaneMessages {
     /// Gives the batches their copies back, because the lane or the node ends.
     ///
     /// - Returns: the single copies, each with its last frame.
-    func end(_ lane: Lane) -> [(frame: UInt64, copy: MessageCopy)] {
+    func end(_ lane: borrowing Lane) -> [(frame: UInt64, copy: MessageCopy)] {
         let queues: [BatchQueue] = runs.compactMap(\.queue) + waiting
         let ended: Deque<Run> = runs
         (runs, waiting, sent) = ([], [], 0)

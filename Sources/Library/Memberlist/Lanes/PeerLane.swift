@@ -59,7 +59,7 @@ final class PeerLane: DeadlineHandler {
         _ name: MemberName,
         at endpoint: Endpoint,
         _ capability: LaneCapability?,
-        lane: Lane,
+        lane: consuming Lane,
         pool: LanePool
     ) {
         self.name = name

@@ -278,7 +278,7 @@ final class BatchQueue {
     }
 
     /// Fails the copies that a lane has written before it ended; the others take another path.
-    func laneEnded(_ lane: Lane) {
+    func laneEnded(_ lane: borrowing Lane) {
         if case .waitingForLane = activity { activity = .idle }
         while batch?.isEnding == false, let last = onLane.last, !lane.wasWritten(last.frame) {
             onLane.removeLast()
