@@ -2769,7 +2769,9 @@ paths:
           schema: { type: boolean }
         - name: endStreams
           in: query
-          description: When WebSockets and event streams are ended. By default they go on.
+          description: >-
+            When WebSockets, event streams and forwarded TCP connections are ended. By default the
+            connections end at `timeout`, and the others go on.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
       responses:
@@ -3486,7 +3488,7 @@ components:
       scheme: bearer
       description: >-
         Required if the node was started with `--http-token-file`, except for `/healthz` and
-        `/readyz`.
+        `/readyz`. A token that is limited to services permits only requests to those.
 
   parameters:
     ServiceName:
@@ -3838,8 +3840,8 @@ components:
           schema: { type: string, format: binary }
     ProxyNotAllowed:
       description: >-
-        `proxy-not-allowed`: the member does not relay this method or path. Or one of the usual
-        reasons for 403.
+        `proxy-not-allowed`: the member does not relay this method or path, or its `--service-allow`
+        excludes this node. Or one of the usual reasons for 403.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }

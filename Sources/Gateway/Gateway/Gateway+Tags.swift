@@ -57,6 +57,7 @@ extension Gateway {
         settings.listeners += [
             address, proxyAddress, core.dns.map { "\($0.address)" }, member?.address,
         ].compactMap(\.self)
+        settings.listeners += forwarder?.addresses ?? []
         do throws(Problem) {
             try core.node?.localServices.adopt(settings)
             return nil
@@ -65,9 +66,15 @@ extension Gateway {
         }
     }
 
+    /// `nil` for an observer.
+    package var forwarder: Forwarder? { core.node?.forwarder }
+
     /// The requests that the node relays to its applications.
     package var openRequests: Int { core.node?.localServices.open ?? 0 }
 
-    /// Takes the node's instances out, so that members send no more requests to them.
-    package func drainServices() async { await core.node?.localServices.drainAll() }
+    /// Takes the node's instances out, and closes the listeners of its forwards.
+    package func drainServices() async {
+        forwarder?.stopListening()
+        await core.node?.localServices.drainAll()
+    }
 }

@@ -50,10 +50,10 @@ package struct Candidates: Sendable {
         }
     }
 
-    /// Takes the healthy HTTP instances of living members, or the busy ones if none is healthy.
-    package init(offers: [(member: String, offer: ServiceOffer)]) {
+    /// Takes the healthy HTTP or TCP instances, or the busy ones if none is healthy.
+    package init(offers: [(member: String, offer: ServiceOffer)], isTCP: Bool = false) {
         func instances(_ state: ServiceState) -> [Instance] {
-            offers.filter { $1.state == state && $1.scheme != .tcp }.map {
+            offers.filter { $1.state == state && ($1.scheme == .tcp) == isTCP }.map {
                 Instance(InstanceKey($0, $1.id), weight: $1.weight, since: $1.sinceUnixSeconds)
             }
         }

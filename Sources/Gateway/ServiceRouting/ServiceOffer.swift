@@ -73,7 +73,7 @@ package struct ServiceOffer: Equatable, Sendable {
     package enum Scheme: String, Sendable, CaseIterable {
         case http
         case https
-        /// Any other protocol: the service is listed, and the proxy does not relay to it.
+        /// Any other protocol: forwards reach the service, and the proxy does not.
         case tcp
     }
 
@@ -146,6 +146,22 @@ package enum ServiceState: Equatable, Sendable {
     case draining
     /// A later release has announced a state that this one does not know.
     case unknown
+
+    /// Why the instance gets no requests; `nil` if it is healthy.
+    package var reason: String? {
+        switch self {
+        case .healthy: nil
+        case .starting: "No check has passed yet."
+        case .draining: "The instance was taken out."
+        case .unknown: "The member announces a state that this pingd does not know."
+        case .failing(.refused): "The application does not accept connections."
+        case .failing(.timeout): "The application does not answer its check in time."
+        case .failing(.busy): "The application has open requests, and its check times out."
+        case .failing(.command): "The command of the check fails."
+        case .failing(.status(let code)): "The check gets the status \(code)."
+        case .failing(.broken): "The check gets no complete HTTP response."
+        }
+    }
 }
 
 /// Why the check of a service has failed.

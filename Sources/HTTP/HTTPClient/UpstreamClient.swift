@@ -81,6 +81,14 @@ package final class UpstreamClient: Sendable {
         return UpstreamRequest(id: id, pool: pool)
     }
 
+    /// The upstream's addresses as far as they are known; `loop` is that of the client's thread.
+    package func addresses(on loop: EventLoop) -> [SocketAddress] {
+        pool.pool(on: loop)?.orderedAddresses ?? []
+    }
+
+    /// Looks the upstream's name up again, in the background.
+    package func resolveAgain() { pool.post { $0.lookUp() } }
+
     deinit { stop() }
 
     package var statistics: UpstreamStatistics { counters.values.withLock { $0 } }

@@ -252,7 +252,12 @@ final class UpstreamPool {
 
     // MARK: The name
 
-    private func lookUp() {
+    /// The addresses, beginning with the one that was connected to last.
+    var orderedAddresses: [SocketAddress] {
+        Array(addresses.dropFirst(preferred) + addresses.prefix(preferred))
+    }
+
+    func lookUp() {
         guard let resolver, !isLookingUp, let (host, port) = settings.address.server else {
             return
         }

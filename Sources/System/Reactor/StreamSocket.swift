@@ -46,10 +46,35 @@ package struct StreamSocket: ~Copyable {
     }
 
     /// Has the close reset a TCP connection, so that the peer gets an error instead of an end.
-    package borrowing func resetAtClose() {
-        var option = linger(l_onoff: 1, l_linger: 0)
+    package borrowing func resetAtClose(_ isOn: Bool = true) {
+        var option = linger(l_onoff: isOn ? 1 : 0, l_linger: 0)
         let size = socklen_t(MemoryLayout<linger>.size)
         _ = setsockopt(descriptor.number, SOL_SOCKET, SO_LINGER, &option, size)
+    }
+
+    /// Has TCP find out within two minutes that the machine of a silent peer is gone.
+    package borrowing func keepAlive() {
+        try? descriptor.setOption(SOL_SOCKET, SO_KEEPALIVE, to: 1)
+        try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_KEEPIDLE, to: 30)
+        try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_KEEPINTVL, to: 10)
+    }
+
+    /// Reads and clears the error of the connection.
+    package borrowing func pendingError() -> Errno? { descriptor.pendingError() }
+
+    /// Reads into a new array, which is empty at the end of the stream; `nil` if no bytes wait.
+    package borrowing func read(atMost limit: Int) throws(Errno) -> [UInt8]? {
+        let number: Int32 = descriptor.number
+        var bytes: [UInt8] = []
+        let result: TransferResult = try transferCall {
+            var received: Int = 0
+            bytes = [UInt8](unsafeUninitializedCapacity: limit) { buffer, count in
+                received = recv(number, buffer.baseAddress, limit, 0)
+                count = max(0, received)
+            }
+            return received
+        }
+        return result == .wouldBlock ? nil : bytes
     }
 
     /// Reads up to `buffer.count` bytes; `.bytes(0)` is the end of the stream.
@@ -93,13 +118,17 @@ package struct StreamSocket: ~Copyable {
     }
 
     /// Writes as many of `bytes`, starting at `offset`, as the system takes.
-    package borrowing func write(_ bytes: [UInt8], from offset: Int) throws(Errno) -> TransferResult
+    ///
+    /// `isFollowed` promises another write at once, so that TCP sends no short segment between.
+    package borrowing func write(_ bytes: [UInt8], from offset: Int, isFollowed: Bool = false)
+        throws(Errno) -> TransferResult
     {
+        let flags: Int32 = Int32(MSG_NOSIGNAL) | (isFollowed ? Int32(MSG_MORE) : 0)
         let number = descriptor.number
         return try transferCall {
             bytes.withUnsafeBytes { whole in
                 let rest = UnsafeRawBufferPointer(rebasing: whole[offset...])
-                return send(number, rest.baseAddress, rest.count, Int32(MSG_NOSIGNAL))
+                return send(number, rest.baseAddress, rest.count, flags)
             }
         }
     }
@@ -147,7 +176,7 @@ package struct StreamSocket: ~Copyable {
 }
 
 /// A non-blocking socket that accepts TCP or unix connections.
-package struct ListeningSocket: ~Copyable {
+package struct ListeningSocket: ~Copyable, Sendable {
     package let address: SocketAddress
     private let descriptor: Descriptor
 

@@ -56,13 +56,13 @@ import Testing
         #expect(
             off == [
                 "advertise", "cidrs-allowed", "data-dir", "disable-tcp-pings-for-node",
-                "discover", "dns", "http-host", "http-origin", "http-tls-cert",
+                "discover", "dns", "forward", "http-host", "http-origin", "http-tls-cert",
                 "http-tls-client-ca",
                 "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",
                 "proxy-listen", "proxy-methods", "proxy-path", "send-buffer-bytes",
-                "service", "service-check", "service-check-command", "service-check-host",
+                "service", "service-allow", "service-check", "service-check-command", "service-check-host",
                 "service-check-status", "service-connections", "service-domain", "service-register",
                 "service-tags", "service-weight", "upstream",
                 "upstream-ca",

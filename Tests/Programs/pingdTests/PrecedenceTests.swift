@@ -128,6 +128,7 @@ import Testing
             "service-check-status": "a=200", "service-check-command": "a=true",
             "service-check-timeout": "3s", "service-register": "127.0.0.1/32",
             "shutdown-timeout": "1s",
+            "service-allow": "a=b,c", "forward": "1=a", "forward-insecure": "true",
             "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.
@@ -135,6 +136,7 @@ import Testing
             "join-once": ["join": ["h"]],
             "service-check": ["service": ["a=http://h"]],
             "service-weight": ["service": ["a=http://h"]],
+            "service-allow": ["service": ["a=http://h"]],
             "service-tags": ["service": ["a=http://h"]],
             "service-connections": ["service": ["a=http://h"]],
             "service-check-command": ["service": ["a=http://h"]],

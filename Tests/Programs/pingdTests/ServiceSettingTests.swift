@@ -62,6 +62,36 @@ import Testing
         #expect(try node.ask("GET /services/old").status == 404)
     }
 
+    @Test func `a resume succeeds only when the journal has it`() throws {
+        let arguments = ["--service", "api=\(try application().url)", "--data-dir"]
+        let node = try NodeProcess("n", arguments + [try Temporary.folder().path])
+        try eventually { try node.ask("POST /services/api/drain?persist=true").status == 200 }
+        let limit = TestProgram(installed: "prlimit")
+        _ = try limit.run(["--pid", "\(node.program.pid)", "--fsize=0:"])
+        for _ in 1...2 {
+            #expect(try node.ask("POST /services/api/resume").body.contains("instances-not-stored"))
+        }
+        _ = try limit.run(["--pid", "\(node.program.pid)", "--fsize=unlimited:"])
+        try eventually { try node.ask("POST /services/api/resume").status == 200 }
+    }
+
+    @Test func `a removed instance gives the last one no id`() throws {
+        let hanging = try ScriptedServer { connection, _ in
+            _ = try connection.request()
+            try connection.send("HTTP/1.1 200 OK\r\n\r\nmore")
+            try connection.skipUntilClose()
+        }
+        let node = try NodeProcess("n", ["--service-register", "127.0.0.1/32"])
+        let (path, body) = ("/services/api/instances/", #"{"address":"\#(hanging.url)"}"#)
+        try eventually { try node.ask("PUT \(path)old?timeout=1m", body: body).status == 201 }
+        let open = try TestConnection(node.httpAddress, request: "GET /services/api/proxy/")
+        #expect(try open.head().contains("200"))
+        #expect(try node.ask("PUT \(path)default", body: body).body.contains("default"))
+        _ = try node.ask("DELETE \(path)old?timeout=10ms")
+        #expect(try !node.ask("GET \(path)default").body.contains("default"))
+        open.endSending()
+    }
+
     @Test func `a GET leaves a node that hangs, before gossip misses it`() throws {
         let service = ["--service", "api=\(try application().url)", "--probe-interval", "10m"]
         let front = try NodeProcess("front", service)

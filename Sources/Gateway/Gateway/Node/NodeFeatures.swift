@@ -28,6 +28,7 @@ final class NodeFeatures: Sendable {
     let metadata: MetadataEditor
     let localServices: LocalServices
     let traffic: ServiceTraffic
+    let forwarder: Forwarder
     let keys: ClusterKeys
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
@@ -66,6 +67,8 @@ final class NodeFeatures: Sendable {
             announcer: announcer,
             proxy: proxy,
             store: parts.instances,
+            roster: access.roster,
+            awaitsRules: parts.hasServiceRules,
             logger: logger
         )
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
@@ -78,6 +81,7 @@ final class NodeFeatures: Sendable {
             counts: proxyCounts,
             timeout: proxy?.responseTimeout ?? .seconds(65)
         )
+        forwarder = Forwarder(beside: relay, services: localServices, logger: logger)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
@@ -171,6 +175,7 @@ final class NodeFeatures: Sendable {
                 case .query: method.answered(by: eventsAndQueries.responder.answer)
                 case .proxy: proxy.map { _ in localServices.takeForUpstream }
                 case .service: { @Sendable [localServices] in localServices.take($0) }
+                case .connect: { @Sendable [forwarder] in forwarder.take($0) }
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .record: method.answered(by: records.answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
@@ -209,6 +214,7 @@ final class NodeFeatures: Sendable {
     /// Sends what has waited for members that are back.
     func membersChanged() {
         outbox?.membersChanged()
+        localServices.membersChanged()
         eventsAndQueries.membersChanged()
     }
 

@@ -69,9 +69,7 @@ extension HistoryFilter {
                 types.insert(try Self.type(name))
             }
         }
-        guard let addsFindings = Bool(try query.single("findings") ?? "false") else {
-            throw .invalidRequest(field: "findings", reason: "findings must be true or false.")
-        }
+        let addsFindings: Bool = try query.flag("findings") ?? false
         if addsFindings {
             types.formUnion(HistoryType.allCases.filter { types.isEmpty || $0.isOfFinding })
         }

@@ -92,10 +92,7 @@ enum KeysScope: Equatable {
         for pair in query.pairs where !known.contains(pair.name) {
             throw .unknownParameter(pair.name, known: known)
         }
-        let force = try query.single("force") ?? "false"
-        guard let isForced = Bool(force) else {
-            throw .invalidRequest(field: "force", reason: "force must be true or false.")
-        }
+        let isForced: Bool = try query.flag("force") ?? false
         let timeout = try query.single("timeout")
         self = .cluster(
             isForced: isForced,

@@ -16,6 +16,7 @@ package enum PeerMethod: String, CaseIterable {
     case query = "pingd.query"
     case proxy = "pingd.proxy"
     case service = "pingd.service"
+    case connect = "pingd.connect"
     case read = "pingd.read"
     case record = "pingd.record"
     case view = "pingd.view"
@@ -42,7 +43,7 @@ package enum PeerMethod: String, CaseIterable {
         // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
         case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)
         // Both bodies are streamed, so their length has no limit.
-        case .proxy, .service: Rules(bodyLimit: .max, replyLimit: .max)
+        case .proxy, .service, .connect: Rules(bodyLimit: .max, replyLimit: .max)
         // The reply can list some 20,000 members.
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         // The view of a healthy cluster has some hundred bytes.

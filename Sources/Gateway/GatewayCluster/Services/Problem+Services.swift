@@ -51,8 +51,8 @@ extension Problem {
 
     package static func notProxied(_ service: ServiceName) -> Problem {
         let detail =
-            "The service \"\(service)\" does not speak HTTP; connect to an address that GET "
-            + "/services/\(service) lists."
+            "The service \"\(service)\" does not speak HTTP; use --forward, or an address that "
+            + "GET /services/\(service) lists."
         return Problem(.conflict, "service-not-http", detail)
     }
 

@@ -59,17 +59,20 @@ package struct Service: Sendable {
     package let healthy: [ServiceInstance]
     /// The instances that the proxy can relay to.
     package let candidates: Candidates
+    private let tcpCandidates: Candidates
 
     init(_ name: ServiceName, instances: [ServiceInstance]) {
         self.name = name
         self.instances = instances
         healthy = instances.filter { $0.health == .healthy }
-        candidates = Candidates(
-            offers: instances.filter { $0.member.state == .alive }.map {
-                ($0.member.name, $0.offer)
-            }
-        )
+        let offers: [(member: String, offer: ServiceOffer)] =
+            instances.filter { $0.member.state == .alive }.map { ($0.member.name, $0.offer) }
+        candidates = Candidates(offers: offers)
+        tcpCandidates = Candidates(offers: offers, isTCP: true)
     }
+
+    /// The instances for a forward, or those for the proxy.
+    package subscript(isTCP isTCP: Bool) -> Candidates { isTCP ? tcpCandidates : candidates }
 }
 
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.

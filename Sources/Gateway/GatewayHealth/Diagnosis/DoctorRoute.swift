@@ -71,9 +71,6 @@ struct DoctorQuery: Sendable {
     init(_ request: Request) throws(Problem) {
         try request.query.allow("timeout", "links")
         timeout = try Duration.timeout(request.query.single("timeout") ?? "5s")
-        guard let showsLinks = Bool(try request.query.single("links") ?? "false") else {
-            throw .invalidRequest(field: "links", reason: "links must be true or false.")
-        }
-        self.showsLinks = showsLinks
+        showsLinks = try request.query.flag("links") ?? false
     }
 }

@@ -73,7 +73,7 @@ struct EventsQuery: Equatable, Sendable {
     /// therefore has precedence over `after`.
     init(_ query: Query, _ fields: HeaderFields) throws(Problem) {
         try query.allow("after", "types", "name", "peek")
-        isPeeking = try MessagesQuery.flag("peek", in: query) ?? false
+        isPeeking = try query.flag("peek") ?? false
         after = try query.sequenceNumber("after")
         // The field is empty from a client that has seen no number yet.
         for text in fields.values(of: "Last-Event-ID") where !text.isEmpty {

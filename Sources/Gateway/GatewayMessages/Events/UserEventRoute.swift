@@ -26,9 +26,7 @@ struct UserEventRoute: Sendable {
     private func send(_ request: Request) throws(Problem) -> Handling {
         let name = try EventName.read(request)
         try request.query.allow("coalesce")
-        guard let coalesces = Bool(try request.query.single("coalesce") ?? "false") else {
-            throw .invalidRequest(field: "coalesce", reason: "coalesce must be true or false.")
-        }
+        let coalesces: Bool = try request.query.flag("coalesce") ?? false
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let event = UserEvent(
             time: 0,

@@ -176,7 +176,7 @@ extension ConsumerQueue.Wanted {
         if let limit = try MessagesQuery.limit(query) { self.limit = limit }
         if let wait = try query.wait() { self.wait = wait }
         topics = try MessagesQuery.topics(query)
-        pings = try MessagesQuery.flag("pings", in: query) != false && topics.isEmpty
+        pings = try query.flag("pings") != false && topics.isEmpty
         if let text = try query.single("lease") { lease = try Self.lease(text) }
         switch try query.single("start") {
         case nil, "oldest": start = .oldest

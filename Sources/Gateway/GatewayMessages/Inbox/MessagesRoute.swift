@@ -119,17 +119,8 @@ struct MessagesQuery: Equatable, Sendable {
         if let wait = try query.wait() { self.wait = wait }
         key = try query.single("key")
         topics = try Self.topics(query)
-        pings = try Self.flag("pings", in: query) != false && topics.isEmpty
-        isPeeking = try Self.flag("peek", in: query) ?? false
-    }
-
-    /// Reads a parameter that is true or false, if it is given.
-    static func flag(_ name: String, in query: Query) throws(Problem) -> Bool? {
-        guard let text = try query.single(name) else { return nil }
-        guard let value = Bool(text) else {
-            throw .invalidRequest(field: name, reason: "\(name) must be true or false.")
-        }
-        return value
+        pings = try query.flag("pings") != false && topics.isEmpty
+        isPeeking = try query.flag("peek") ?? false
     }
 
     /// Reads `topic`, which may be repeated.

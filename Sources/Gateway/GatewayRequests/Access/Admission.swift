@@ -146,7 +146,11 @@ package final class AccessPolicy: Sendable {
             guard let token = tokens.shown(in: fields, orAsPassword: isForBrowsers) else {
                 return .unauthorized(isTokenShown: !fields.isEmpty, asksForPassword: isForBrowsers)
             }
-            if let permission, !token.permissions.contains(permission) {
+            if !token.services.isEmpty {
+                guard requestedService(head).map(token.services.contains) == true else {
+                    return .notPermitted(beyond: token.services)
+                }
+            } else if let permission, !token.permissions.contains(permission) {
                 return .notPermitted(permission, isTokenAtFault: true)
             }
         }
@@ -154,6 +158,15 @@ package final class AccessPolicy: Sendable {
         if let refusal = refusal(of: permission, toCertificate: head.clientNames) { return refusal }
         guard !allowed.contains(permission) else { return nil }
         return .notPermitted(permission, isTokenAtFault: false)
+    }
+
+    /// The service to which a request is relayed; as in the router, a host beats the path.
+    private func requestedService(_ head: RequestHeadInfo) -> String? {
+        guard head.group == .send else { return nil }
+        if let name = head.fields["Host"].flatMap(service) { return name }
+        let path: [String] = head.path.parts(separatedBy: "/", atMost: 5)
+        guard path.count > 3, path[1] == "services", path[3] == "proxy" else { return nil }
+        return path[2].lowercased()
     }
 
     private func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {

@@ -7,10 +7,18 @@ import JSONText
 package struct BearerToken: Equatable, Sendable {
     fileprivate let secret: [UInt8]
     package let permissions: Set<Permission>
+    /// The services that a token without permissions reaches, in lower case.
+    private(set) var services: Set<String> = []
 
     package init(_ secret: [UInt8], for permissions: Set<Permission> = Set(Permission.allCases)) {
         self.secret = secret
         self.permissions = permissions
+    }
+
+    /// Makes a token that reaches these services, and nothing else.
+    package init(_ secret: [UInt8], forServices services: Set<String>) {
+        self.init(secret, for: [])
+        self.services = services
     }
 
     package var isEmpty: Bool { secret.isEmpty }

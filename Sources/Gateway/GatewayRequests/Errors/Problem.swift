@@ -183,6 +183,16 @@ extension Problem {
         )
     }
 
+    /// The token is limited to these services.
+    static func notPermitted(beyond services: Set<String>) -> Problem {
+        Problem(
+            .forbidden,
+            "not-permitted",
+            "This token permits only requests to the service \(services.sorted().alternatives).",
+            fields: ["WWW-Authenticate": "Bearer realm=\"pingd\", error=\"insufficient_scope\""]
+        )
+    }
+
     /// No client may call the method, whatever its permissions.
     package static let reservedMethod = Problem(
         .forbidden,

@@ -130,6 +130,15 @@ extension Query {
         return values.first
     }
 
+    /// The value of a parameter that is true or false; `nil` without it.
+    package func flag(_ name: String) throws(Problem) -> Bool? {
+        guard let text = try single(name) else { return nil }
+        guard let value = Bool(text) else {
+            throw .invalidRequest(field: name, reason: "\(name) must be true or false.")
+        }
+        return value
+    }
+
     /// The number of a message or event in a parameter that may be given once.
     package func sequenceNumber(_ name: String) throws(Problem) -> UInt64? {
         guard let text = try single(name) else { return nil }

@@ -18,20 +18,32 @@ final class Application: Sendable {
         var open: Int = 0
         var lastResponse: Instant = MonotonicClock.now
         var isDraining: Bool = false
-        /// What ends each WebSocket and event stream.
+        /// What ends each WebSocket, event stream and forwarded connection.
         var streams: [ObjectIdentifier: @Sendable () -> Void] = [:]
         var streamsEnd: Instant?
+        /// Who has made each request, and what cuts it off.
+        var callers: [ObjectIdentifier: (member: String, end: @Sendable () -> Void)] = [:]
     }
 
     let backend: ProxyBackend
+    let place: ApplicationPlace
+    let speaksHTTP: Bool
+    private let connectionLimit: Int
     private let report: @Sendable (Application, Event) -> Void
     private let state: Mutex<State> = Mutex(State())
 
-    init(_ backend: ProxyBackend, report: @escaping @Sendable (Application, Event) -> Void) {
+    init(
+        _ definition: InstanceDefinition,
+        _ backend: ProxyBackend,
+        report: @escaping @Sendable (Application, Event) -> Void
+    ) {
         (self.backend, self.report) = (backend, report)
+        (place, speaksHTTP) = (ApplicationPlace(definition.address), definition.speaksHTTP)
+        connectionLimit = definition.connections ?? .max
     }
 
     var open: Int { state.withLock { $0.open } }
+    var exceedsConnections: Bool { open > connectionLimit }
 
     /// Whether open requests may explain a check that times out.
     var isBusy: Bool {
@@ -61,12 +73,26 @@ final class Application: Sendable {
         }
     }
 
+    /// Cuts off the requests of members that have lost their right.
+    ///
+    /// That runs on the node's thread, so it cannot miss a request that is just being admitted.
+    func endRequests(unless isAllowed: @escaping @Sendable (_ member: String) -> Bool) {
+        guard open > 0 else { return }
+        backend.upstream?.thread.after(.zero) { [self] in
+            let requests = state.withLock { Dictionary(grouping: $0.callers.values, by: \.member) }
+            for (member, group) in requests where !isAllowed(member) {
+                for request in group { request.end() }
+            }
+        }
+    }
+
     /// Stands for a request to the application, which is open until this is released.
     final class OpenRequest: Sendable {
         let application: Application
+        let caller: String
 
-        init(at application: Application) {
-            self.application = application
+        init(of caller: String, at application: Application) {
+            (self.caller, self.application) = (caller, application)
             application.state.withLock { $0.open += 1 }
         }
 
@@ -74,6 +100,7 @@ final class Application: Sendable {
             let identity: ObjectIdentifier = ObjectIdentifier(self)
             let isDrained: Bool = application.state.withLock { state in
                 state.open -= 1
+                state.callers[identity] = nil
                 if !state.streams.isEmpty { state.streams[identity] = nil }
                 return state.open == 0 && state.isDraining
             }
@@ -81,6 +108,11 @@ final class Application: Sendable {
         }
 
         func responded() { application.responded() }
+
+        /// Notes what cuts the request off if its caller loses the right to it.
+        func whenDenied(_ end: @escaping @Sendable () -> Void) {
+            application.state.withLock { $0.callers[ObjectIdentifier(self)] = (caller, end) }
+        }
 
         /// Notes that the response is a stream, which a drain may stop with `end`.
         func streams(until end: @escaping @Sendable () -> Void) {

@@ -14,6 +14,9 @@ import ServiceRouting
 ///
 /// Both respond when the next step of a rolling restart can follow.
 package struct DrainRoute: Sendable {
+    /// How long a drain waits for the connections that it has reset.
+    private static let resetTime: Duration = .seconds(1)
+
     let roster: Roster
     let services: LocalServices
 
@@ -32,9 +35,7 @@ package struct DrainRoute: Sendable {
         let streamTime: Duration? = try request.query.single("endStreams").map(
             Registration.streamTime
         )
-        guard let persists = Bool(try request.query.single("persist") ?? "false") else {
-            throw .invalidRequest(field: "persist", reason: "persist must be true or false.")
-        }
+        let persists: Bool = try request.query.flag("persist") ?? false
         try request.requireNoMembers(of: "a drain")
         let chosen: [LocalInstance] = try instances(of: request)
         guard !persists || services.store != nil else { throw .noJournal }
@@ -43,10 +44,18 @@ package struct DrainRoute: Sendable {
                 if [nil, .asked(persists: false)].contains(table[name]?.drain) {
                     table[name]?.drain = .asked(persists: persists)
                 }
-                if let streamTime { table[name]?.streamsEnd = MonotonicClock.now + streamTime }
+                let isTCP: Bool = table[name]?.serving.definition.speaksHTTP == false
+                // A pool keeps its connections for ever, so they end with the drain's time.
+                guard let time = streamTime ?? (isTCP ? timeout : nil) else { continue }
+                table[name]?.streamsEnd = MonotonicClock.now + time
             }
         }
-        return wait(for: chosen, atMost: timeout, isStored: persists) {
+        let resets: Bool = streamTime == nil && !chosen.allSatisfy(\.serving.definition.speaksHTTP)
+        return wait(
+            for: chosen,
+            atMost: timeout + (resets ? Self.resetTime : .zero),
+            isStored: persists
+        ) {
             $1.open(at: [$0]) == 0 || $0.drain == nil
         }
     }
@@ -65,10 +74,9 @@ package struct DrainRoute: Sendable {
                 try table.resume(name, factory)
             }
         }
-        let wasStored: Bool = chosen.contains {
-            ![nil, .asked(persists: false)].contains($0.drain)
-        }
-        return wait(for: chosen, atMost: timeout, isStored: wasStored) { instance, _ in
+        // The journal is asked, because the table forgets a drain even if storing that has failed.
+        let isStored: Bool = chosen.contains { services.store?.mayHaveDrain(of: $0.name) == true }
+        return wait(for: chosen, atMost: timeout, isStored: isStored) { instance, _ in
             instance.serving.isConfirmed || instance.drain != nil
         }
     }

@@ -12,7 +12,7 @@ package struct InstanceDefinition: Equatable, Sendable {
     package let name: ServiceName
     package var id: InstanceID = .standard
     package let address: UpstreamAddress
-    /// False for `tcp://`, to which the proxy does not relay.
+    /// False for `tcp://`, which only forwards reach.
     package let speaksHTTP: Bool
     var weight: Int = ServiceOffer.standardWeight
     var tags: [String] = []

@@ -16,6 +16,8 @@ package final class InstanceStore: Sendable {
     private let openWrites: Atomic<Int> = Atomic(0)
     /// Whether a write has failed, so that the next one replaces all rows.
     private let isBehind: Atomic<Bool> = Atomic(false)
+    /// The instances that have had a drain in `rows` since the journal was current.
+    private let lateDrains: Mutex<Set<InstanceName>> = Mutex([])
 
     package init(_ journal: JournalStore) async throws(JournalError) {
         var found: [InstanceName: StoredInstance] = [:]
@@ -33,6 +35,11 @@ package final class InstanceStore: Sendable {
     var isCurrent: Bool {
         openWrites.load(ordering: .sequentiallyConsistent) == 0
             && !isBehind.load(ordering: .sequentiallyConsistent)
+    }
+
+    /// Whether a restart could bring back a drain that has ended.
+    func mayHaveDrain(of name: InstanceName) -> Bool {
+        !isCurrent && lateDrains.withLock { $0.contains(name) }
     }
 
     /// Adds what the last run has stored; each time to live begins again.
@@ -73,6 +80,12 @@ package final class InstanceStore: Sendable {
         for instance in table.all { wanted[instance.name] = Self.row(of: instance) }
         rows.withLock { rows in
             guard wanted != rows else { return }
+            let drained: [InstanceName] = rows.compactMap {
+                $1.isDrained || $1.replacedBy != nil ? $0 : nil
+            }
+            lateDrains.withLock { names in
+                names = (isCurrent ? [] : names).union(drained).filter { table[$0] != nil }
+            }
             write(wanted, after: exchange(&rows, with: wanted)) {}
         }
     }

@@ -27,7 +27,16 @@ struct InstanceTable: Sendable {
         return group.keys.sorted().compactMap { group[$0] }
     }
 
-    func isAlone(_ name: InstanceName) -> Bool { services[name.service]?.count == 1 }
+    func has(_ service: ServiceName) -> Bool { services[service] != nil }
+
+    /// Whether the node announces no other instance of the service.
+    func isAlone(_ name: InstanceName) -> Bool {
+        services[name.service]?.contains { $0 != name.id && $1.drain != .removed } == false
+    }
+
+    func isDraining(_ service: ServiceName) -> Bool {
+        services[service]?.values.contains { $0.drain != nil } == true
+    }
 
     func offers(gossipHost: String?) -> [ServiceOffer] {
         services.keys.sorted().filter { $0 != .upstream }.flatMap { service in
@@ -60,13 +69,14 @@ struct InstanceTable: Sendable {
     ///
     /// The caller hears of a change later than this node, so another instance stands in for one
     /// that is not healthy. Without one, a failing instance is tried: it may have just recovered.
-    func application(for service: ServiceName, _ id: InstanceID?) -> Application? {
+    func application(for service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool) -> Application?
+    {
         guard let group = services[service] else { return nil }
         func weight(_ index: Dictionary<InstanceID, LocalInstance>.Index, if state: ServiceState)
             -> Int
         {
             guard group.values[index].state == state,
-                group.values[index].serving.definition.speaksHTTP
+                group.values[index].serving.definition.speaksHTTP == speaksHTTP
             else { return 0 }
             return group.values[index].serving.definition.weight
         }
@@ -84,7 +94,7 @@ struct InstanceTable: Sendable {
             }
         }
         guard let instance = named.map({ group.values[$0] }), instance.drain == nil,
-            instance.serving.definition.speaksHTTP
+            instance.serving.definition.speaksHTTP == speaksHTTP
         else { return nil }
         return instance.serving.application
     }
@@ -200,9 +210,17 @@ struct InstanceTable: Sendable {
             guard let expiry = instance.expiry, expiry <= now else { continue }
             remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
         }
-        for instance in all {
-            if instance.isReplacing, instance.isConfirmed { replaceOlder(than: instance, at: now) }
-            if instance.isOutgoing, !isNeeded(instance) { remove(instance.name, streamsEnd: nil) }
+        for instance in all where instance.isReplacing && instance.isConfirmed {
+            replaceOlder(than: instance, at: now)
+        }
+        for (service, outgoing) in Dictionary(
+            grouping: all.filter(\.isOutgoing),
+            by: \.name.service
+        ) {
+            let areNeeded: Bool = awaitsSuccessor(service)
+            for instance in outgoing where !areNeeded || instance.state != .healthy {
+                remove(instance.name, streamsEnd: nil)
+            }
         }
         for var instance in all {
             instance.refresh()
@@ -228,12 +246,11 @@ struct InstanceTable: Sendable {
         }
     }
 
-    /// Whether an outgoing instance still serves in place of those that the settings have now.
-    private func isNeeded(_ outgoing: LocalInstance) -> Bool {
-        let successors: [LocalInstance] = instances(of: outgoing.name.service).filter {
+    /// Whether the settings have instances in place of outgoing ones, and none is healthy yet.
+    private func awaitsSuccessor(_ service: ServiceName) -> Bool {
+        let successors: [LocalInstance] = instances(of: service).filter {
             !$0.isOutgoing && !$0.isRegistered && $0.drain == nil
         }
-        return outgoing.state == .healthy && !successors.isEmpty
-            && !successors.contains { $0.state == .healthy }
+        return !successors.isEmpty && !successors.contains { $0.state == .healthy }
     }
 }

@@ -103,7 +103,8 @@ struct TargetFactory: Sendable {
 
     private func application(_ definition: InstanceDefinition) throws(Problem) -> Application {
         let name: InstanceName = InstanceName(definition)
-        return Application(try backend(definition.address, of: definition)) { [whenReported] in
+        return Application(definition, try backend(definition.address, of: definition)) {
+            [whenReported] in
             whenReported(name, $0, $1)
         }
     }

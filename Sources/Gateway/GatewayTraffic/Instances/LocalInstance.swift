@@ -56,6 +56,8 @@ struct LocalInstance: Sendable {
     var isRegistered: Bool { serving.registration != nil }
     var state: ServiceState { drain == nil ? serving.health.state : .draining }
     var open: Int { former.reduce(serving.application.open) { $0 + $1.open } }
+    /// The applications at all addresses: former ones, the present one, and the next.
+    var applications: [Application] { former + [serving, next].compactMap { $0?.application } }
     var hasFormerRequests: Bool { !former.isEmpty }
     var replacedBy: InstanceID? { if case .replaced(let id) = drain { id } else { nil } }
     /// Whether the instance takes requests at its latest address, by its present check.

@@ -6,8 +6,7 @@ package import GatewayRequests
 import HTTP1
 import HTTPServer
 package import Logging
-package import Memberlist
-import Messaging
+import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
@@ -20,6 +19,10 @@ package final class LocalServices: Sendable {
         /// `nil` until the first settings have come.
         var settings: ServiceSettings?
         var table: InstanceTable = InstanceTable()
+        /// `nil` while the node has rules, and does not know its instances yet.
+        var access: ServiceAccess? = ServiceAccess()
+        /// The services in the last warning about rules without an instance.
+        var mismatched: Set<String> = []
         var announced: [ServiceOffer] = []
         var isLeaving: Bool = false
         var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
@@ -31,17 +34,26 @@ package final class LocalServices: Sendable {
     private let state: Mutex<State> = Mutex(State())
     private let announcer: ServiceAnnouncer
     /// Gives its limits and counts to the instances; `nil` for a node that relays no requests.
-    private let proxy: ProxyBackend?
+    let proxy: ProxyBackend?
+    private let roster: Roster
     private let logger: Logger
     private let alarm: Alarm = Alarm()
+    private let tagAlarm: Alarm = Alarm()
+    private let hasTagRules: Atomic<Bool> = Atomic(false)
+    private let denials: RepeatedWarning = RepeatedWarning()
 
+    /// With `awaitsRules`, nothing is relayed before the first settings.
     package init(
         announcer: ServiceAnnouncer,
         proxy: ProxyBackend?,
         store: InstanceStore?,
+        roster: Roster,
+        awaitsRules: Bool,
         logger: Logger
     ) {
         (self.announcer, self.proxy, self.store, self.logger) = (announcer, proxy, store, logger)
+        self.roster = roster
+        if awaitsRules { state.withLock { $0.access = nil } }
         // Members may call the upstream before the settings come; those report a failure.
         var first: ServiceSettings = ServiceSettings()
         (first.upstream, first.trust) = (proxy?.settings.upstream, proxy?.settings.trust)
@@ -162,6 +174,7 @@ package final class LocalServices: Sendable {
         InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
         store?.save(table)
         (state.table, state.announced, state.settings) = (table, offers, settings)
+        apply(settings.rules, &state)
         for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
         // An overtaken alarm sleeps on, so distant ones would pile up.
         guard let expiry = table.all.compactMap(\.expiry).min() else { return }
@@ -212,83 +225,92 @@ package final class LocalServices: Sendable {
 
     // MARK: Requests
 
-    /// Serves the method `pingd.service` on the node's thread.
-    package func take(_ call: IncomingCall) -> CallListener {
-        let parts: ServiceCall? = ServiceCall(call.body)
-        if let parts, let request = admit(to: parts.service, parts.id) {
-            return relay(call, parts.frames, as: request, for: parts.service)
-        }
-        let isDraining: Bool =
-            parts.map { table.instances(of: $0.service) }?.contains { $0.drain != nil } == true
-        let sentence: String =
-            isDraining
-            ? "Its instance of the service is draining; try again."
-            : "It no longer has the service; try again."
-        call.handle.perform(
-            .reply(
-                .ok,
-                body: RelayWriter.refusal(RelayRefusal(.unreachable, sentence)),
-                isStreamed: false
-            )
-        )
-        call.handle.perform(.stop(.cancelled))
-        return { _ in }
-    }
-
-    /// Serves the method `pingd.proxy` on the node's thread.
-    package func takeForUpstream(_ call: IncomingCall) -> CallListener {
-        if let request = admit(to: .upstream, nil) { return relay(call, call.body, as: request) }
-        guard let proxy else { return { _ in } }
-        return proxy.take(call)
-    }
-
-    /// The request is counted under the lock, so that no drain can miss it.
-    private func admit(to service: ServiceName, _ id: InstanceID?) -> Application.OpenRequest? {
-        state.withLock { $0.table.application(for: service, id).map(Application.OpenRequest.init) }
-    }
-
-    private func relay(
-        _ call: IncomingCall,
-        _ frames: [UInt8],
-        as request: Application.OpenRequest,
-        for service: ServiceName = .upstream
-    )
-        -> CallListener
+    /// Chooses the application for a member's request or connection; every route passes here.
+    func admit(_ caller: String, to service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool)
+        throws(ProxyBackend.Refused) -> Application.OpenRequest
     {
-        let egress: ProxyEgress = ProxyEgress(
-            call.handle,
-            of: call.caller,
-            at: request.application.backend,
-            as: request,
-            for: service
+        // The request is counted under the lock, so that no drain and no new rule can miss it.
+        let (request, access): (Application.OpenRequest?, ServiceAccess?) = state.withLock {
+            let chosen: Application? = $0.table.application(
+                for: service,
+                id,
+                speaksHTTP: speaksHTTP
+            )
+            return (chosen.map { Application.OpenRequest(of: caller, at: $0) }, $0.access)
+        }
+        guard let access else {
+            throw ProxyBackend.Refused(.unreachable, "It is starting; try again.")
+        }
+        guard request != nil || access.rules[service] != nil else { throw absence(of: service) }
+        guard access.allows(caller, to: service, speaksHTTP: speaksHTTP, roster) else {
+            throw deny(caller, by: service, "the service")
+        }
+        guard let request else { throw absence(of: service) }
+        if let other = access.sharedRule(against: caller, at: request.application, roster) {
+            throw deny(caller, by: other, "another service at the same address")
+        }
+        return request
+    }
+
+    private func absence(of service: ServiceName) -> ProxyBackend.Refused {
+        ProxyBackend.Refused(
+            service == .upstream ? .noUpstream : .unreachable,
+            table.isDraining(service)
+                ? "Its instance of the service is draining; try again."
+                : "It no longer has the service; try again."
         )
-        egress.start(frames, isLast: !call.isStreamed)
-        return { egress.receive($0) }
-    }
-}
-
-/// The body of the method `pingd.service`: a byte of length, `NAME` or `NAME/ID`, and the frames.
-struct ServiceCall {
-    let service: ServiceName
-    let id: InstanceID?
-    let frames: [UInt8]
-
-    init?(_ body: [UInt8]) {
-        guard let end = body.first.map({ 1 + Int($0) }), end <= body.count else { return nil }
-        let slash: Int? = body[1..<end].firstIndex(of: UInt8(ascii: "/"))
-        guard let name = ServiceName(String(decoding: body[1..<(slash ?? end)], as: UTF8.self))
-        else { return nil }
-        id = slash.flatMap { InstanceID(String(decoding: body[$0 + 1..<end], as: UTF8.self)) }
-        (service, frames) = (name, Array(body[end...]))
     }
 
-    static func body(for service: ServiceName, _ id: InstanceID?, _ frames: [UInt8]) -> [UInt8] {
-        let name: String = id.map { service.text + "/" + $0.text } ?? service.text
-        var body: [UInt8] = []
-        body.reserveCapacity(1 + name.utf8.count + frames.count)
-        body.append(UInt8(name.utf8.count))
-        body += name.utf8
-        body += frames
-        return body
+    private func deny(_ caller: String, by service: ServiceName, _ object: String)
+        -> ProxyBackend.Refused
+    {
+        proxy?.counts.denied.increment()
+        if denials.isDue("\(service) \(caller)") {
+            logger.warning(
+                "a member is not allowed to reach a service",
+                metadata: ["member": "\(caller)", "service": "\(service)"]
+            )
+        }
+        return ProxyBackend.Refused(
+            .notAllowed,
+            "It does not allow this member to reach \(object) \(ServiceAccess.mark)"
+        )
+    }
+
+    /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.
+    package func membersChanged() {
+        guard hasTagRules.load(ordering: .relaxed) else { return }
+        tagAlarm.set(to: MonotonicClock.now + .milliseconds(250)) { [weak self] in
+            guard let self else { return }
+            state.withLock { endDeniedRequests($0) }
+        }
+    }
+
+    private func endDeniedRequests(_ state: State) {
+        guard let access = state.access else { return }
+        for instance in state.table.all {
+            for application in instance.applications {
+                application.endRequests { [roster, service = instance.name.service] in
+                    access.allows($0, to: service, speaksHTTP: application.speaksHTTP, roster)
+                        && access.sharedRule(against: $0, at: application, roster) == nil
+                }
+            }
+        }
+    }
+
+    private func apply(_ rules: [ServiceName: MemberRule], _ state: inout State) {
+        let access: ServiceAccess = ServiceAccess(rules, for: state.table)
+        hasTagRules.store(rules.values.contains(where: \.hasTags), ordering: .relaxed)
+        if exchange(&state.access, with: access) != access { endDeniedRequests(state) }
+        let (unused, open): ([String], [String]) = access.mismatch(in: state.table) ?? ([], [])
+        let names: Set<String> = Set(unused + open)
+        guard !names.isSubset(of: exchange(&state.mismatched, with: names)) else { return }
+        logger.warning(
+            "a rule of --service-allow has no instance, and other services are open to all",
+            metadata: [
+                "rules": "\(unused.joined(separator: ","))",
+                "open": "\(open.joined(separator: ","))",
+            ]
+        )
     }
 }

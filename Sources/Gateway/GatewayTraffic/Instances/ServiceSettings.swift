@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayCluster
 import GatewayRequests
 package import HTTPClient
 import MemberAddresses
@@ -14,6 +15,8 @@ package struct ServiceSettings: Sendable {
     package var definitions: [InstanceDefinition] = []
     /// The application of `/proxy/NAME`, which is not announced.
     package var upstream: UpstreamAddress?
+    /// The members that may reach a service; without a rule, all reach HTTP and none TCP.
+    package var rules: [ServiceName: MemberRule] = [:]
     /// The networks of `--service-register`.
     package var networks: [NetworkPrefix] = []
     /// The options that the settings give to all instances, also to registered ones.
@@ -76,6 +79,17 @@ package struct ServiceSettings: Sendable {
             guard !listeners.contains(where: { Self.isListening($0, at: destination) }) else {
                 throw .notRegistrable("\(destination) is a listener of this node")
             }
+        }
+    }
+
+    /// An instance of the forward's own service that is at its address, and would make a loop.
+    package func instance(at forward: Forward) -> InstanceDefinition? {
+        definitions.first { definition in
+            guard definition.name == forward.service, let (host, port) = definition.address.server
+            else { return false }
+            let literal: String = host.lowercased() == "localhost" ? "127.0.0.1" : host
+            return destination(of: .tcp(host: literal, port: port))
+                .map { Self.isListening("\(forward.address)", at: $0) } == true
         }
     }
 

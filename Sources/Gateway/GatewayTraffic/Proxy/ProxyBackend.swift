@@ -197,6 +197,14 @@ package final class ProxyCounts: Sendable {
     let retries = Number()
     /// Requests that were not, because the budget was used up.
     let retriesDenied = Number()
+    /// Requests and connections of members that `--service-allow` excludes.
+    let denied: Number = Number()
+    /// Connections of clients to forwards.
+    let forwards: Number = Number()
+    /// Those that reached no instance.
+    let forwardsRefused: Number = Number()
+    /// Connections of members to `tcp://` services.
+    let forwardsServed: Number = Number()
 
     package init() {}
 
@@ -223,6 +231,16 @@ package final class ProxyCounts: Sendable {
         },
         .counter("service_retries_denied", "Retries that the budget of a service did not allow.") {
             $0.retriesDenied.value
+        },
+        .counter("service_denied", "Members' requests and connections that no rule allows.") {
+            $0.denied.value
+        },
+        .counter("forwards", "Clients' connections to --forward.") { $0.forwards.value },
+        .counter("forwards_failed", "Clients' connections that reached no instance.") {
+            $0.forwardsRefused.value
+        },
+        .counter("forwards_served", "Members' connections to this node's TCP services.") {
+            $0.forwardsServed.value
         },
     ]
 

@@ -35,9 +35,9 @@ package final class RequestRelay: Sendable {
     }
 
     let access: NodeAccess
-    private let traffic: ServiceTraffic
-    private let streams: StreamLimit
-    private let context: ProxyIngress.Context
+    let traffic: ServiceTraffic
+    let streams: StreamLimit
+    let context: ProxyIngress.Context
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
 

@@ -137,6 +137,7 @@ extension AttemptFailure {
             case .overloaded: .overloaded
             case .broken: .broken
             case .timeout: .timedOut
+            case .notAllowed where refusal.sentence.hasSuffix(ServiceAccess.mark): .notReached
             case .notAllowed, .invalidRequest: .final
             }
     }

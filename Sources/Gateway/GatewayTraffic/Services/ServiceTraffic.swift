@@ -60,11 +60,11 @@ package final class ServiceTraffic: Sendable {
     // MARK: Requests
 
     /// Chooses the instance for a new request; `nil` without a healthy one.
-    func begin(at service: Service, key: Ownership?) -> Attempt? {
+    func begin(at service: Service, key: Ownership?, isTCP: Bool = false) -> Attempt? {
         let now = MonotonicClock.now
         return state.withLock { state in
             state.loads[service.name, default: Self.newLoad(at: now)].budget.earn()
-            return choose(service.name, among: service.candidates, key, &state, at: now)
+            return choose(service.name, among: service[isTCP: isTCP], key, &state, at: now)
         }
     }
 
@@ -73,10 +73,11 @@ package final class ServiceTraffic: Sendable {
         _ former: Attempt,
         key: Ownership?,
         after failure: AttemptFailure,
-        _ history: inout AttemptHistory
+        _ history: inout AttemptHistory,
+        isTCP: Bool = false
     ) -> Attempt? {
         let name: ServiceName = former.service
-        guard let all = access.roster.servicesSoFar[name]?.candidates else { return nil }
+        guard let all = access.roster.servicesSoFar[name]?[isTCP: isTCP] else { return nil }
         let now = MonotonicClock.now
         return state.withLock { state in
             // A stalled request that cannot move stays at its instance, with its history.

@@ -51,6 +51,7 @@ final class CallEndpoint: DeadlineHandler {
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
+    private var readsToEnd: Bool = false
     private var unread: ReceiveBuffer = ReceiveBuffer()
     /// This call's part of `PeerLane.bufferedBytes`.
     private var bufferedBytes: Int = 0 {
@@ -168,6 +169,7 @@ final class CallEndpoint: DeadlineHandler {
             if let other { other.stopped(status) } else { onLane { $0.stop($1, status) } }
             closeIfComplete()
         case .share(let name): share = name
+        case .readToEnd: readsToEnd = true
         case .cancel(let status): cancel(status)
         case .withdraw(let evenIfSent): if peer != nil, evenIfSent || !wasSent { lost() }
         }
@@ -346,8 +348,8 @@ final class CallEndpoint: DeadlineHandler {
 
     private func closeIfComplete() {
         guard isAnswered, !isSending, !isReceiving, delayedReply == nil else { return }
-        // A method that has completed its reply reads no more.
-        guard case .outgoing = id, !unread.isEmpty else { return close() }
+        // A method that has completed its reply reads no more, unless it has said so.
+        guard readsToEnd || callersLane == nil, !unread.isEmpty else { return close() }
         if case .lane(let call) = route { peer?.calls[call] = nil }
         route = .draining
     }

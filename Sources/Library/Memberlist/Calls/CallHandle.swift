@@ -18,6 +18,8 @@ package struct CallHandle: Sendable {
         case write([UInt8], isLast: Bool)
         /// Notes that this many bytes of the other end's body were consumed, so that more may come.
         case consume(Int)
+        /// Has a method get all of the caller's body, even if the reply ends first.
+        case readToEnd
         /// Refuses the rest of the other end's body. The call continues.
         case stop(LaneStatus)
         /// Ends the call. No event follows.

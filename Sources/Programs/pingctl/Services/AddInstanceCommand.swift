@@ -83,6 +83,12 @@ struct AddInstanceCommand: NodeCommand {
             session.console.complain("\(name) was replaced by \(successor)")
             return .no
         }
+        // An instance with a time to live is registered again anyway.
+        if !own.stored, ttl == nil, own.isServing || wait == .zero || !(instance.replace && isNew) {
+            session.console.complain(
+                "\(name) is not stored, so a restart of pingd forgets it; check its --data-dir"
+            )
+        }
         if own.settled || wait == .zero { return .done }
         if own.isServing {
             session.console.complain("older instances still have open requests after \(wait.text)")

@@ -10,7 +10,8 @@ struct DrainCommand: NodeCommand {
         abstract: "Takes the node's instances of a service out, and waits for open requests.",
         discussion: """
             The instance stays out until pingctl services resume, or until pingd restarts. If \
-            requests are still open after --wait, the exit code is 2.
+            requests are still open after --wait, the exit code is 2. Forwarded TCP connections \
+            are reset at that time, unless --end-streams gives another.
 
             EXAMPLES
               pingctl services drain api

@@ -53,6 +53,8 @@ struct Configuration: Sendable {
     /// The services, except for what `serviceSettings` adds.
     var services: ServiceSettings = ServiceSettings()
     var serviceOptions: ServiceOptions = ServiceOptions()
+    var forwards: [Forward] = []
+    var isForwardInsecure: Bool = false
     /// How long requests and calls may take that are open at SIGTERM.
     var shutdownTimeout: Duration = .seconds(5)
 
@@ -180,6 +182,12 @@ struct Configuration: Sendable {
             throw .configuration(
                 "\(file) has become empty; to permit everything, write http-allow: [read, send, "
                     + "operate]"
+            )
+        }
+        if let file = given.emptyFile, services.rules.isEmpty, !former.services.rules.isEmpty {
+            throw .configuration(
+                "\(file) has become empty; to open a service to all members, write service-allow: "
+                    + "NAME=*"
             )
         }
         // With another key the node would lose its cluster.

@@ -99,8 +99,16 @@ extension ConfigurationFile {
         setting.name == "service" || Setting.ofInstances.contains(setting.name)
     }
 
+    private static func takesKeys(_ setting: Setting) -> Bool {
+        ["meta", "forward", ServiceRuleText.setting].contains(setting.name)
+            || isAboutInstances(setting)
+    }
+
     private static func shape(of setting: Setting) -> String {
         if isAboutInstances(setting) { return "lines like \"NAME: VALUE\" or \"NAME/ID: VALUE\"" }
+        if setting.name == ServiceRuleText.setting {
+            return "lines like \"NAME: [MEMBER, MEMBER]\""
+        }
         if setting.name == "meta" { return "keys with a value each" }
         return setting.form == .list ? "one value or a list of values" : "one value"
     }
@@ -118,16 +126,18 @@ extension ConfigurationFile {
             let texts = items.compactMap(\.value)
             guard texts.count == items.count else { return nil }
             return texts.isEmpty && setting.permits ? [""] : texts
-        case .mapping(let pairs) where setting.name == "meta" || isAboutInstances(setting):
+        case .mapping(let pairs) where takesKeys(setting):
             let texts: [String?] = pairs.flatMap { key, value in
                 var values: [YAMLNode] = [value]
                 if case .sequence(let items) = value.content, setting.name != "meta" {
-                    values = items
+                    // An empty list of what is permitted must not vanish.
+                    values = items.isEmpty && setting.permits ? [value] : items
                 }
                 return values.map { item in
                     key.text.flatMap { name in item.value.map { name + "=" + $0 } }
                 }
             }
+            if texts.isEmpty, setting.permits { return nil }
             return texts.contains(nil) ? nil : texts.compactMap(\.self)
         case .sequence, .mapping:
             return nil
@@ -139,6 +149,7 @@ extension ConfigurationFile {
     /// A tag's value and a path may have commas in them, so those are split only if each part is a
     /// tag or a path.
     private static func items(_ text: String, of setting: Setting) -> [String] {
+        if setting.name == ServiceRuleText.setting { return ServiceRuleText.split(text) }
         let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {

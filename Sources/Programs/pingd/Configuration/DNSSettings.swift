@@ -58,6 +58,11 @@ extension Configuration {
 
 extension StartFailure {
     fileprivate init(ofDNSAt address: AddressText, _ error: Errno) {
+        self.init(cannot: "answer DNS queries on \(address)", error, flag: "--dns")
+    }
+
+    /// The system has refused the address of a listener.
+    init(cannot action: String, _ error: Errno, flag: String) {
         let advice: String? =
             switch error {
             case .addressInUse: "another program uses it; choose another port"
@@ -66,7 +71,7 @@ extension StartFailure {
             default: nil
             }
         self.init(
-            sentence: "cannot answer DNS queries on \(address): \(advice ?? "\(error)") (--dns)",
+            sentence: "cannot \(action): \(advice ?? "\(error)") (\(flag))",
             exitStatus: advice == nil ? .system : .configuration,
             lacksAddress: error == .addressNotAvailable
         )

@@ -42,7 +42,9 @@ struct GivenSettings: Sendable {
             if let texts = flags[name], !texts.isEmpty {
                 entries[name] = Entry(texts: texts, origin: .flag(name))
             } else if let text = environment[setting.variable] {
-                let items = text.parts(separatedBy: ",")
+                let items: [String] =
+                    name == ServiceRuleText.setting
+                    ? ServiceRuleText.split(text) : text.parts(separatedBy: ",")
                 entries[name] = Entry(
                     texts: setting.form == .list ? items.map(\.trimmed) : [text],
                     origin: .variable(setting.variable)

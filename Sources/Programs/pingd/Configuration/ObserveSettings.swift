@@ -74,7 +74,8 @@ extension Configuration {
         let ofMembers: [String: Bool] = [
             "join": !node.join.isEmpty, "discover": discover != nil,
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
-            "dns": dnsAddress != nil,
+            "dns": dnsAddress != nil, "forward": !forwards.isEmpty,
+            "service-allow": !services.rules.isEmpty,
             "service-register": !services.networks.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]

@@ -4,6 +4,7 @@ import GatewayAPI
 import GatewayRequests
 import Glibc
 import JSONText
+import ServiceRouting
 import Terminal
 import TextForms
 
@@ -106,7 +107,8 @@ enum KeyText {
 /// Behind the token and a space stands what it permits, like `read,send`; without that it permits
 /// everything. Lines that begin with `#` are comments, and a line like `---` separates. To rotate a
 /// token, add the new one, move the clients, and remove the old one. Errors never repeat what is in
-/// the file, because they end up in logs.
+/// the file, because they end up in logs. `service=api,shop` in place of the permissions limits a
+/// token to those services.
 enum TokenFile {
     /// Room for hundreds of tokens.
     static let limitBytes = 16_384
@@ -155,6 +157,9 @@ enum TokenFile {
         let rest = words.dropFirst().first.map { String(decoding: $0, as: UTF8.self) } ?? ""
         let permitted = rest[...].trimmed
         guard !permitted.isEmpty else { return BearerToken(Array(token)) }
+        if permitted.contains("service") {
+            return BearerToken(Array(token), forServices: try services(in: permitted))
+        }
         guard let permissions = try? Permission.read([permitted]) else {
             throw SettingError(
                 "the permissions after a token must be from read,send,operate; write a comment on "
@@ -162,6 +167,19 @@ enum TokenFile {
             )
         }
         return BearerToken(Array(token), for: permissions)
+    }
+
+    private static func services(in text: String) throws(SettingError) -> Set<String> {
+        let parts: [String] = text.parts(separatedBy: "=", atMost: 2)
+        let names: [String?] = (parts.last ?? "").parts(separatedBy: ",").map {
+            ServiceName($0.trimmed)?.text
+        }
+        guard parts.count == 2, parts[0] == "service", !names.isEmpty, !names.contains(nil) else {
+            throw SettingError(
+                "to limit a token to services, write only service=NAME,NAME after it"
+            )
+        }
+        return Set(names.compactMap(\.self))
     }
 
     private static func isLetterOrDigit(_ byte: UInt8) -> Bool {

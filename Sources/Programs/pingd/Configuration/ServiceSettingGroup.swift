@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayCluster
 import GatewayRequests
 import GatewayTraffic
 import HTTPClient
@@ -17,8 +18,9 @@ enum ServiceSettingGroup: SettingGroup {
             .help(
                 "An application beside this node, which all nodes reach as "
                     + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
-                    + "address is that of --upstream, or tcp://HOST:PORT for a program that is "
-                    + "only listed. Repeat the name for several instances, or write NAME/ID."
+                    + "address is that of --upstream, or tcp://HOST:PORT for a program that "
+                    + "--forward reaches. Repeat the name for several instances, or write "
+                    + "NAME/ID."
             ),
         Setting(.weight, "name=n")
             .help(
@@ -53,6 +55,20 @@ enum ServiceSettingGroup: SettingGroup {
             "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
                 + "repeatable. (default: off)"
         ),
+        Setting("service-allow", \.services.rules, .list("name=members", ServiceRuleText.rules))
+            .reloadable(by: .services).permitting
+            .help(
+                "The members that may reach a service of this node, like "
+                    + "db=web1,api-*,tag:role=app; repeatable. (default: all for HTTP, none for "
+                    + "tcp://)"
+            ),
+        Setting("forward", \.forwards, .list("addr:port=name", ForwardText.forwards)).reloadable
+            .help(
+                "Lead each TCP connection to this address to a healthy instance of a tcp:// "
+                    + "service, like 127.0.0.1:5432=db; repeatable."
+            ),
+        Setting("forward-insecure", \.isForwardInsecure, .on).reloadable
+            .help("Let forwards listen on non-loopback addresses, although they take no tokens."),
         Setting("service-domain", \.gateway.serviceDomains, .list("domain", domains)).reloadable
             .help(
                 "On --proxy-listen, the host NAME.DOMAIN leads to the service NAME, as "
@@ -155,10 +171,16 @@ extension Configuration {
         } catch {
             throw refuse(error.option.settingName, error.sentence)
         }
+        if let reason = ServiceRuleText.mistake(in: services) {
+            throw refuse(ServiceRuleText.setting, reason)
+        }
+        if let reason = forwardMistake { throw refuse("forward", reason) }
         if !node.lanes, !services.networks.isEmpty {
             throw refuse("service-register", "instances need lanes; leave out --no-lanes")
         }
-        if !node.lanes, services.definitions.contains(where: \.speaksHTTP) {
+        if !node.lanes,
+            services.definitions.contains(where: \.speaksHTTP) || !services.rules.isEmpty
+        {
             throw refuse("service", "requests reach a service over lanes; leave out --no-lanes")
         }
         if proxyAddress == nil, !gateway.serviceDomains.isEmpty {

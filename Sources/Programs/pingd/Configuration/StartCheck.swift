@@ -48,6 +48,7 @@ enum StartCheck {
         } else {
             try configuration.checkDNS()
         }
+        try configuration.checkForwards { RunningNode(on: $0) != nil }
         if let directory = configuration.dataDirectory {
             do throws(JournalError) {
                 try checkDirectory(directory)

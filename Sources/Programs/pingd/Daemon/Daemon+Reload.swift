@@ -42,7 +42,9 @@ extension Daemon {
             next = try reading.result.get()
             try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
+            let forwards: Forwarder.Plan = try next.prepareForwards(at: gateway)
             try apply(next, to: gateway, insteadOf: current)
+            gateway.forwarder?.adopt(forwards)
         } catch {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
             return false

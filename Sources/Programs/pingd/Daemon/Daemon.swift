@@ -69,6 +69,7 @@ struct Daemon: Sendable {
         }
         try await awaitingAddress { () throws(StartFailure) in
             try ListenCheck.check(configuration.http)
+            try configuration.checkForwards()
             if case .listener(let address)? = configuration.proxyAddress {
                 try ListenCheck.check(address, ofProxy: true)
             }
@@ -83,6 +84,7 @@ struct Daemon: Sendable {
         parts.history = try await makeHistory(journal)
         parts.proxy = ProxyBackend(configuration.proxy, of: configuration.node.name)
         parts.instances = try await makeInstanceStore(journal)
+        parts.hasServiceRules = !configuration.services.rules.isEmpty
         parts.hooks = gatewayHooks(journal)
         parts.dns = try await awaitingAddress(configuration.startDNS)
         parts.formerMembers = try await formerMembers(in: journal)
@@ -123,6 +125,7 @@ struct Daemon: Sendable {
     private func startGateway(_ core: GatewayCore) throws(StartFailure) -> Gateway {
         let gateway: Gateway
         do { gateway = try Gateway.start(core) } catch { throw StartFailure(error) }
+        gateway.forwarder?.adopt(try configuration.prepareForwards(at: gateway))
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
             return gateway
         }

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import HTTP1
+import Memberlist
+import Messaging
+import Reactor
+import ServiceRouting
+
+/// Leads one client's connection to an instance of a service.
+///
+/// No byte is read before an application has accepted the connection. So until then, any failure
+/// can go on to another instance.
+final class ForwardIngress: ForwardEnd {
+    /// How long a client waits for instances that are not known yet, or are starting.
+    static let searchTime: Duration = .seconds(5)
+    private static let searchInterval: Duration = .milliseconds(50)
+    /// How long a member may take to connect to its application.
+    private static let attemptTime: Duration = .seconds(15)
+
+    let forward: Forward
+    private(set) var member: String?
+    private let handle: ForwardHandle
+    private let forwarder: Forwarder
+    private let connections: ForwardedConnections
+    private var record: RequestRecord
+    private var history: AttemptHistory = AttemptHistory(.other, target: "")
+    private var current: (attempt: ServiceTraffic.Attempt, call: CallHandle)?
+    private var place: StreamPlace?
+    private var pump: StreamPump?
+    private var timer: TimerID?
+
+    private var loop: EventLoop { connections.loop }
+    private var traffic: ServiceTraffic { forwarder.traffic }
+
+    init(
+        from client: SocketAddress,
+        at forward: Forward,
+        _ forwarder: Forwarder,
+        among connections: ForwardedConnections
+    ) {
+        (self.forward, self.forwarder, self.connections) = (forward, forwarder, connections)
+        handle = ForwardHandle(remote: connections.loop.remote)
+        record = RequestRecord(.connection(from: client))
+        record.service = forward.service
+    }
+
+    func start(_ socket: consuming StreamSocket) {
+        connections.add(self, as: handle)
+        forwarder.counts.forwards.increment()
+        pump = try? StreamPump(socket, on: loop, for: self)
+        place = forwarder.streams.admit(.clients(of: forward.service.text))
+        guard pump != nil, place != nil else {
+            return refuse(.tooManyStreams(to: forward.service.text))
+        }
+        search()
+    }
+
+    // MARK: Finding an instance
+
+    private func search() {
+        guard !forwarder.access.node.readiness.isLeaving else { return refuse(.leaving) }
+        let catalog: ServiceCatalog = forwarder.access.roster.servicesSoFar
+        do throws(Problem) {
+            let service: Service = try catalog.service(forward.service)
+            if let first = traffic.begin(at: service, key: nil, isTCP: true) { return call(first) }
+            let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
+            throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
+        } catch {
+            guard loop.now < record.start + Self.searchTime, expectsInstance(in: catalog) else {
+                return refuse(error)
+            }
+            timer = loop.schedule(at: loop.now + Self.searchInterval) { [self] in search() }
+        }
+    }
+
+    /// A node that has just started without a join list does not know that others will join it.
+    private func expectsInstance(in catalog: ServiceCatalog) -> Bool {
+        let service: Service? = catalog[forward.service]
+        return !catalog.isComplete || catalog.mayHide(forward.service)
+            || service?.instances.contains { $0.health == .starting }
+                ?? (loop.now < forwarder.start + Self.searchTime)
+    }
+
+    private func call(_ attempt: ServiceTraffic.Attempt) {
+        record.attempts += 1
+        record.instance = attempt.instance
+        var order: CallOrder = CallOrder(
+            attempt.member,
+            PeerMethod.connect.rawValue,
+            body: ServiceCall.body(for: attempt.service, attempt.instance.id, []),
+            isStreamed: true,
+            timeout: nil
+        )
+        (order.failsFast, order.needsRoute, order.share) = (true, true, attempt.service.text)
+        let listener: CallListener = handle.listener(attempt: attempt.number)
+        current = (attempt, forwarder.access.node.call(order, listener))
+        traffic.watch(attempt) { [handle] number, _, isCertain in
+            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
+        }
+        timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
+            interrupt(attempt.number, isCertain: true)
+        }
+    }
+
+    /// Leaves a member that hangs; without another instance, only if `isCertain`.
+    private func interrupt(_ number: UInt64, isCertain: Bool) {
+        guard member == nil, let attempt = current?.attempt, attempt.number == number else {
+            return
+        }
+        guard !move(), isCertain else { return }
+        refuse(.proxy(CallFailure.unreachable, attempt.member, isIdempotent: true))
+    }
+
+    /// Calls another instance; returns whether there is one.
+    private func move() -> Bool {
+        guard let former = current?.attempt,
+            let next = traffic.repeated(former, key: nil, after: .notReached, &history, isTCP: true)
+        else { return false }
+        endAttempt(hasFailed: true)
+        call(next)
+        return true
+    }
+
+    // MARK: Events
+
+    func ready(_ readiness: Readiness) { pump?.ready(readiness) }
+
+    func receive(_ event: CallEvent, attempt number: UInt64) {
+        guard let (attempt, call) = current, attempt.number == number else { return }
+        guard member == nil else { return pump?.receive(event) ?? () }
+        let problem: Problem
+        switch event {
+        case .reply(.ok, let body, let isStreamed):
+            guard case .refused(let refusal) = ConnectReply(body, isStreamed: isStreamed) else {
+                return connected(attempt, call)
+            }
+            problem = .proxy(refusal, attempt.member, isIdempotent: true)
+        case .reply(.unknownMethod, _, _): problem = .cannotForward(attempt.member)
+        case .reply(let status, _, _): problem = .proxy(status, attempt.member, isIdempotent: true)
+        case .ended(let failure): problem = .proxy(failure, attempt.member, isIdempotent: true)
+        case .body, .taken, .stopped: return
+        }
+        if !move() { refuse(problem) }
+    }
+
+    private func connected(_ attempt: ServiceTraffic.Attempt, _ call: CallHandle) {
+        timer.take().map(loop.cancel)
+        member = attempt.member
+        connections.watch(attempt.member)
+        traffic.responded(attempt, to: history.target, status: 200)
+        pump?.start(call) { [self] end in
+            switch end {
+            case .complete:
+                // The call ends by itself; a cancel would drop the bytes that the lane still has.
+                current = nil
+                traffic.end(attempt, hasFailed: false)
+                close()
+            case .socketFailed: abort(RequestRecord.clientLeft)
+            case .callFailed: abort("connection-reset")
+            }
+        }
+    }
+
+    // MARK: The end
+
+    private func refuse(_ problem: Problem) {
+        forwarder.refused(at: forward, problem)
+        endAttempt(hasFailed: true)
+        abort(problem.body.code)
+    }
+
+    func abort(_ code: String) {
+        record.error = code
+        endAttempt(hasFailed: false)
+        close()
+    }
+
+    private func endAttempt(hasFailed: Bool) {
+        timer.take().map(loop.cancel)
+        guard let (attempt, call) = current.take() else { return }
+        call.perform(.cancel(.cancelled))
+        traffic.end(attempt, hasFailed: hasFailed)
+    }
+
+    private func close() {
+        guard connections.remove(handle) else { return }
+        (record.bytesIn, record.bytesOut) = (pump?.bytesRead ?? 0, pump?.bytesWritten ?? 0)
+        pump.take()?.stop()
+        forwarder.monitor.note(record)
+    }
+}
+
+/// Reasons that only the log shows, because a forward has no responses.
+extension Problem {
+    fileprivate static func notForwarded(_ service: ServiceName) -> Problem {
+        let detail: String =
+            "The service \"\(service)\" has only HTTP instances; give it a tcp:// address."
+        return Problem(.serviceUnavailable, "no-healthy-instance", detail)
+    }
+
+    fileprivate static func cannotForward(_ member: String) -> Problem {
+        let detail: String = "\"\(member)\" runs an older pingd, which relays only HTTP; update it."
+        return Problem(.notImplemented, "upgrade-not-supported", detail)
+    }
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import HTTP1
+package import Logging
+package import Memberlist
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Relays TCP connections: from the listeners of `--forward`, and to this node's `tcp://` services.
+package final class Forwarder: Sendable {
+    /// A list of forwards with their sockets, so that `adopt` cannot fail.
+    package struct Plan: Sendable {
+        fileprivate var sockets: [Forward: ForwardSocket] = [:]
+
+        package init() {}
+    }
+
+    let access: NodeAccess
+    let traffic: ServiceTraffic
+    let streams: StreamLimit
+    let monitor: RequestMonitor
+    let counts: ProxyCounts
+    let start: Instant = MonotonicClock.now
+    private let services: LocalServices
+    private let logger: Logger
+    private let refusals: RepeatedWarning = RepeatedWarning()
+    private let plan: Mutex<Plan> = Mutex(Plan())
+
+    /// Shares the balancers, limits and counts of `relay`.
+    package init(beside relay: RequestRelay, services: LocalServices, logger: Logger) {
+        (access, traffic, streams) = (relay.access, relay.traffic, relay.streams)
+        (monitor, counts) = (relay.context.monitor, relay.context.counts)
+        (self.services, self.logger) = (services, logger)
+    }
+
+    private func onLoop(_ job: @escaping @Sendable (ForwardedConnections) -> Void) {
+        access.node.loop?.post { [roster = access.roster] loop in
+            if loop.guest(ForwardedConnections.self) == nil {
+                loop.host(ForwardedConnections(on: loop, roster: roster))
+            }
+            loop.guest(ForwardedConnections.self).map(job)
+        }
+    }
+
+    // MARK: Connections of clients
+
+    /// Where the forwards listen, with the ports that the system has chosen.
+    package var addresses: [String] {
+        plan.withLock { $0.sockets.values.map { "\($0.listening.address)" } }
+    }
+
+    /// Binds the addresses that are new; nothing else changes yet.
+    package func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
+        let present: Plan = plan.withLock { $0 }
+        var next: Plan = Plan()
+        for forward in forwards {
+            next.sockets[forward] =
+                present.sockets.first { $0.key.address == forward.address }?
+                .value
+            guard next.sockets[forward] == nil else { continue }
+            do { next.sockets[forward] = try ForwardSocket(forward.address) } catch {
+                throw ForwardError(address: forward.address, cause: error)
+            }
+        }
+        return next
+    }
+
+    /// Replaces the forwards, and resets the connections of those that are gone.
+    package func adopt(_ next: Plan) {
+        let former: Plan = listen(next)
+        onLoop { connections in
+            for case let end as ForwardIngress in connections.ends.values
+            where next.sockets[end.forward] == nil {
+                end.abort("forward-removed")
+            }
+        }
+        for (forward, socket) in next.sockets where former.sockets[forward] == nil {
+            let metadata: Logger.Metadata = [
+                "address": "\(socket.listening.address)", "service": "\(forward.service)",
+            ]
+            logger.info("forward is listening", metadata: metadata)
+            guard !forward.address.isLoopback else { continue }
+            logger.warning("a forward is open to other machines", metadata: metadata)
+        }
+    }
+
+    /// Closes the listeners; open connections go on.
+    package func stopListening() { _ = listen(Plan()) }
+
+    /// Returns the former plan.
+    private func listen(_ next: Plan) -> Plan {
+        onLoop { [self] connections in
+            for listener in connections.listeners { listener.stop() }
+            connections.listeners = next.sockets.map {
+                ForwardListener($0, $1, self, among: connections)
+            }
+        }
+        return plan.withLock { exchange(&$0, with: next) }
+    }
+
+    /// Counts and logs a connection that has reached no instance.
+    func refused(at forward: Forward, _ problem: Problem) {
+        counts.forwardsRefused.increment()
+        guard refusals.isDue("\(forward.service) \(problem.body.code)") else { return }
+        logger.warning(
+            "a forwarded connection reached no instance",
+            metadata: ["service": "\(forward.service)", "reason": "\(problem.body.detail)"]
+        )
+    }
+
+    // MARK: Connections of members
+
+    /// Serves the method `pingd.connect` on the node's thread.
+    package func take(_ call: IncomingCall) -> CallListener {
+        do throws(ProxyBackend.Refused) {
+            guard call.isStreamed, let wanted = ServiceCall(call.body), let loop = access.node.loop
+            else { throw ProxyBackend.Refused(.invalidRequest, "The call is malformed.") }
+            let request: Application.OpenRequest = try services.admit(
+                call.caller,
+                to: wanted.service,
+                wanted.id,
+                speaksHTTP: false
+            )
+            guard !request.application.exceedsConnections,
+                let place = streams.admit(.instances(of: wanted.service.text))
+            else { throw ProxyBackend.Refused(.overloaded, "It has too many connections.") }
+            counts.forwardsServed.increment()
+            call.handle.perform(.share(wanted.service.text))
+            let handle: ForwardHandle = ForwardHandle(remote: loop)
+            onLoop { ForwardEgress(handle, call.handle, as: request, place, among: $0).start() }
+            let reset: @Sendable () -> Void = { handle.listener()(.ended(.cancelled)) }
+            request.whenDenied(reset)
+            request.streams(until: reset)
+            return handle.listener()
+        } catch {
+            ConnectReply.refused(error.refusal).send(by: call.handle)
+            return { _ in }
+        }
+    }
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Memberlist
+import Messaging
+import Reactor
+
+/// Copies bytes between a TCP socket and the two bodies of a call, at either node of a forward.
+///
+/// The end of a body is a half-close. The socket is reset unless both directions have ended, also
+/// if the process is killed, so that no program takes a broken stream for a whole one.
+final class StreamPump {
+    enum End {
+        /// Both directions have ended, and the system has all bytes.
+        case complete
+        case socketFailed
+        case callFailed
+    }
+
+    /// Bytes that may be read and not yet taken by the lane.
+    private static let window: Int = 4 * LaneLimits.pieceBytes
+    /// Pieces below this size are copied, so that they take no more memory than their bytes.
+    private static let smallPiece: Int = 16 << 10
+    /// How long the last bytes of a failed socket, often an error message, have to get on the lane.
+    private static let lastBytesTime: Duration = .milliseconds(10)
+
+    private(set) var bytesRead: Int = 0
+    private(set) var bytesWritten: Int = 0
+    private let socket: StreamSocket
+    private let loop: EventLoop
+    /// `nil` before `start`, and after the end.
+    private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
+    private var hasFailed: Bool = false
+
+    // From the socket to the call.
+    private var isReadable: Bool = true
+    /// Whether the end of the stream follows the unread bytes; no further event reports it.
+    private var isEndWaiting: Bool = false
+    private var hasReadEnd: Bool = false
+    private var untaken: Int = 0
+
+    // From the call to the socket.
+    private var unwritten: [[UInt8]] = []
+    /// Bytes of the first unwritten piece that the socket has taken.
+    private var offset: Int = 0
+    private var hasLastPiece: Bool = false
+    private var hasWrittenEnd: Bool = false
+
+    /// `owner` gets the socket's events, and passes them to `ready`.
+    init(_ socket: consuming StreamSocket, on loop: EventLoop, for owner: any ReadinessHandler)
+        throws(Errno)
+    {
+        socket.resetAtClose()
+        socket.setNoDelay()
+        socket.keepAlive()
+        try loop.register(socket.number, for: [.read, .write, .onChange], handler: owner)
+        self.socket = socket
+        self.loop = loop
+    }
+
+    /// Why the socket has not connected, once it is writable; `nil` if it has.
+    func connectError() -> Errno? {
+        let error: Errno? = socket.pendingError()
+        // An application that is full may accept, say why, and reset; it does not count as down.
+        hasFailed = error == .connectionReset
+        return hasFailed ? nil : error
+    }
+
+    func start(_ handle: CallHandle, whenEnded: @escaping (End) -> Void) {
+        call = (handle, whenEnded)
+        if hasFailed { endAfterLastBytes() } else { read() }
+    }
+
+    /// Ends all events; the socket closes when the pump is released.
+    func stop() {
+        call = nil
+        loop.deregister(socket.number)
+    }
+
+    func ready(_ readiness: Readiness) {
+        if readiness.contains(.ended) || readiness.contains(.hangUp) { isEndWaiting = true }
+        if readiness.contains(.read) || isEndWaiting { isReadable = true }
+        if readiness.contains(.hangUp), socket.pendingError() != nil { return fail() }
+        if readiness.contains(.write), !unwritten.isEmpty { write() }
+        read()
+    }
+
+    func receive(_ event: CallEvent) {
+        switch event {
+        case .body(let piece, let isLast):
+            if unwritten.isEmpty { loop.atEndOfTurn { self.write() } }
+            hasLastPiece = isLast
+            if let size = unwritten.last?.count, size + piece.count < Self.smallPiece {
+                unwritten[unwritten.count - 1] += piece
+            } else if !piece.isEmpty {
+                unwritten.append(piece)
+            }
+        case .taken(let count):
+            untaken -= count
+            read()
+        case .reply, .stopped, .ended:
+            write()
+            end(.callFailed)
+        }
+    }
+
+    private func read() {
+        while let handle = call?.handle, isReadable, !hasReadEnd, untaken < Self.window {
+            let piece: [UInt8]?
+            do { piece = try socket.read(atMost: LaneLimits.pieceBytes) } catch { return fail() }
+            guard let piece else { return isReadable = false }
+            guard !piece.isEmpty else {
+                // A socket reports its error only once, and after that an end.
+                guard !hasFailed else { return }
+                hasReadEnd = true
+                handle.perform(.write([], isLast: true))
+                return endIfComplete()
+            }
+            isReadable = piece.count == LaneLimits.pieceBytes || isEndWaiting
+            untaken += piece.count
+            bytesRead += piece.count
+            let isSmall: Bool = piece.count < Self.smallPiece
+            handle.perform(
+                .write(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece, isLast: false)
+            )
+        }
+    }
+
+    private func write() {
+        guard let handle = call?.handle, !hasFailed, !hasWrittenEnd else { return }
+        let before: Int = bytesWritten
+        do throws(Errno) {
+            while let piece = unwritten.first,
+                case .bytes(let count) = try socket.write(
+                    piece,
+                    from: offset,
+                    isFollowed: unwritten.count > 1
+                )
+            {
+                bytesWritten += count
+                offset += count
+                guard offset == piece.count else { continue }
+                unwritten.removeFirst()
+                offset = 0
+            }
+            if bytesWritten > before { handle.perform(.consume(bytesWritten - before)) }
+            guard unwritten.isEmpty, hasLastPiece else { return }
+            try socket.shutdownWriting()
+            hasWrittenEnd = true
+            endIfComplete()
+        } catch {
+            fail()
+        }
+    }
+
+    private func fail() {
+        guard !hasFailed else { return }
+        (hasFailed, isReadable) = (true, true)
+        if call != nil { endAfterLastBytes() }
+    }
+
+    private func endAfterLastBytes() {
+        read()
+        loop.schedule(at: loop.now + Self.lastBytesTime) { [weak self] in self?.end(.socketFailed) }
+    }
+
+    private func endIfComplete() {
+        guard hasReadEnd, hasWrittenEnd else { return }
+        socket.resetAtClose(false)
+        end(.complete)
+    }
+
+    private func end(_ end: End) { call.take()?.whenEnded(end) }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Gateway
+import GatewayTraffic
+import Memberlist
+import Reactor
+import ServiceRouting
+import TextForms
+
+/// Reads `--forward`.
+enum ForwardText {
+    /// Forwards of one node.
+    private static let limit: Int = 1_000
+
+    static func forwards(_ texts: [String]) throws(SettingError) -> [Forward] {
+        guard texts.count <= limit else {
+            throw SettingError("there are \(texts.count) forwards; the limit is \(limit)")
+        }
+        var seen: Set<SocketAddress> = []
+        return try texts.map { text throws(SettingError) in
+            let forward: Forward = try forward(text)
+            guard seen.insert(forward.address).inserted else {
+                throw SettingError("\(forward.address) is given twice; remove one")
+            }
+            return forward
+        }
+    }
+
+    private static func forward(_ text: String) throws(SettingError) -> Forward {
+        let parts: [String] = text.parts(separatedBy: "=").map(\.trimmed)
+        let standard: AddressText = AddressText(address: "127.0.0.1", port: 0)
+        guard parts.count == 2, let service = ServiceName(parts[1]),
+            let given = try? AddressText(parts[0], standard: standard),
+            given.port != 0 || parts[0].hasSuffix(":0"),
+            let address = SocketAddress(literal: given.address, port: given.port)
+        else {
+            throw SettingError("\(text.quoted) is not valid; write it like 127.0.0.1:5432=db")
+        }
+        return Forward(address, to: service)
+    }
+}
+
+extension Configuration {
+    /// Why the forwards do not fit the other settings; `nil` if they do.
+    var forwardMistake: String? {
+        guard !forwards.isEmpty else { return nil }
+        guard node.lanes else { return "connections travel over lanes; leave out --no-lanes" }
+        for forward in forwards {
+            let address: AddressText = AddressText(forward.address)
+            guard forward.address.isLoopback || isForwardInsecure else {
+                return "every machine that reaches \(address) could use \(forward.service) "
+                    + "without a token; listen on 127.0.0.1, or add --forward-insecure"
+            }
+            if address.port != 0, address == bind || .tcp(address) == http {
+                return "\(address) is already an address of this node; use another port"
+            }
+            if services.instance(at: forward) != nil {
+                return "\(address) is the address of \(forward.service) itself; use another port"
+            }
+        }
+        return nil
+    }
+
+    /// Throws what `prepareForwards` would, except for the ports that `isOwn` accepts.
+    func checkForwards(except isOwn: (UInt16) -> Bool = { _ in false }) throws(StartFailure) {
+        for address in forwards.map(\.address) {
+            guard let code = ListenCheck.failure(AddressText(address)), !isOwn(address.port) else {
+                continue
+            }
+            throw StartFailure(ofForwardAt: address, Errno(code: code))
+        }
+    }
+
+    /// Binds the addresses of new forwards.
+    func prepareForwards(at gateway: Gateway) throws(StartFailure) -> Forwarder.Plan {
+        guard let forwarder = gateway.forwarder else { return Forwarder.Plan() }
+        do { return try forwarder.prepare(forwards) } catch {
+            throw StartFailure(ofForwardAt: error.address, error.cause)
+        }
+    }
+}
+
+extension AddressText {
+    fileprivate init(_ address: SocketAddress) {
+        self.init(address: address.host, port: address.port)
+    }
+}
+
+extension StartFailure {
+    fileprivate init(ofForwardAt address: SocketAddress, _ error: Errno) {
+        self.init(cannot: "listen on \(address)", error, flag: "--forward")
+    }
+}

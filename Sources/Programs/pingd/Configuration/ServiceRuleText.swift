@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayCluster
+import GatewayTraffic
+import ServiceRouting
+import TextForms
+
+/// Reads `--service-allow`, and refuses what would leave a service open by mistake.
+enum ServiceRuleText {
+    static let setting: String = "service-allow"
+
+    /// Reads texts like `db=web1,api-*,tag:role=app`; those of one service add up.
+    static func rules(_ texts: [String]) throws(SettingError) -> [ServiceName: MemberRule] {
+        var rules: [ServiceName: MemberRule] = [:]
+        for text in texts {
+            let (scope, members) = try InstanceScope.pair(text, like: "db=web1,api-*")
+            guard scope.id == nil else {
+                throw SettingError("a rule holds for all instances; write \(scope.service)=MEMBERS")
+            }
+            guard !members.isEmpty else {
+                throw SettingError("the rule for \(scope) names no member; write * to allow all")
+            }
+            for entry in members.parts(separatedBy: ",").map(\.trimmed) {
+                guard rules[scope.service, default: MemberRule()].add(entry) else {
+                    throw SettingError(
+                        "\(entry.quoted) is not valid; use names, patterns like web-* and tags "
+                            + "like tag:role=web, separated by commas"
+                    )
+                }
+            }
+        }
+        return rules
+    }
+
+    /// Splits a variable like `db=web1,web2,admin=ops` before each name of a service.
+    static func split(_ text: String) -> [String] {
+        var rules: [String] = []
+        for item in text.parts(separatedBy: ",").map(\.trimmed) {
+            if rules.isEmpty || item.contains("=") && !item.hasPrefix(MemberRule.tagPrefix) {
+                rules.append(item)
+            } else {
+                rules[rules.count - 1] += "," + item
+            }
+        }
+        return rules
+    }
+
+    /// Why a rule can never apply; `nil` if each can, perhaps after a registration.
+    static func mistake(in settings: ServiceSettings) -> String? {
+        let known: Set<ServiceName> = Set(settings.definitions.map(\.name))
+        guard settings.networks.isEmpty,
+            let unknown = settings.rules.keys.filter({ !known.contains($0) }).min()
+        else { return nil }
+        let nearest: String? = Setting.nearest(to: unknown.text, among: known.sorted().map(\.text))
+        return "this node has no service \(unknown); "
+            + (nearest.map { "did you mean \($0)?" } ?? "give the rule to the nodes that have it")
+    }
+}
