@@ -23,6 +23,8 @@ GOSSIP_TO_THE_DEAD_SECONDS = 2
 # A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
 HEALING_SECONDS = 150
 GOSSIP_PORT = 7946
+# On the loopback of each host: a TCP service, and the forward to all its instances.
+ECHO_PORT, FORWARD_PORT = 7007, 7008
 
 
 @dataclass(frozen=True)
@@ -97,6 +99,8 @@ class Node:
             "--join", ",".join(others), "--keyring", str(self.keyring), "--profile", "local",
             "--gossip-to-the-dead-time", f"{GOSSIP_TO_THE_DEAD_SECONDS}s",
             "--push-pull-interval", "3s", "--service", f"api=unix:{self.application}",
+            "--service", f"echo=tcp://127.0.0.1:{ECHO_PORT}", "--service-allow", "echo=node*",
+            "--forward", f"{FORWARD_PORT}=echo",
             *(["--serf"] if cluster.variant.has_serf else []),
             *(["--data-dir", str(cluster.folder / self.name)] if cluster.variant.has_data else []),
         ]

@@ -19,6 +19,7 @@ from pathlib import Path
 
 from backlog import Bursts, Consumption
 from cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Variant, until
+from connections import ForwardedConnections
 from detours import Detours
 from faults import Episode, Faults
 from promises import (
@@ -50,7 +51,8 @@ class Campaign:
         self.promises: list[Promise] = [
             kind(cluster, readers)
             for kind in (ConfirmedMessages, DurableMessages, ConfirmedBatches, DurableBatches,
-                         Broadcasts, Calls, ServiceRequests, FollowingMessages, Recovery)
+                         Broadcasts, Calls, ServiceRequests, FollowingMessages, Recovery,
+                         ForwardedConnections)
         ] + [self.events, self.lists, self.keys, bursts, self.consumption, self.detours]
         self.episodes = self.failures = 0
 
