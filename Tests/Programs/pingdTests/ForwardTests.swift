@@ -57,7 +57,9 @@ struct ReloadedNode {
             + "service-check-timeout: 1h\n" + (members.map { "service-allow: db=\($0)\n" } ?? "")
     }
 
-    private func pair(_ settings: String, front more: String = "") throws -> (ReloadedNode, ReloadedNode) {
+    private func pair(_ settings: String, front more: String = "") throws -> (
+        ReloadedNode, ReloadedNode
+    ) {
         let back = try ReloadedNode("back", settings)
         let front = try ReloadedNode("front", forward + more, joining: back)
         try front.wait(of: "db")
@@ -92,7 +94,9 @@ struct ReloadedNode {
         #expect(try client.restUntilClose() == "question end")
     }
 
-    @Test func `a server that has ended its side holds the client back, and gets every byte`() throws {
+    @Test func `a server that has ended its side holds the client back, and gets every byte`()
+        throws
+    {
         let (mayRead, received) = (Watched(false), Watched([UInt8]()))
         let server = try ScriptedServer { connection, _ in
             connection.endSending()

@@ -14,6 +14,9 @@ import Testing
 @Suite(.scoped) struct ServiceAccessTests {
     @Test(arguments: [
         ("service-allow: admn=a", "did you mean admin?"),
+        ("service-allow: admn=a\nservice-register: 127.0.0.1/32", "did you mean admin?"),
+        ("service-allow: cache=a", "has no service cache"),
+        ("service-allow: admin=a\nservice-allow: db=a", "twice"),
         ("service-allow: [admin=a, db]", "write it like db=web1"),
         ("service-allow: []", "write it like db=web1"),
         ("service-allow: {}", "must be lines like"),
@@ -37,7 +40,9 @@ import Testing
 
     @Test func `flags, a variable and a file give the same rules`() throws {
         var random = SplitMix64(seed: 3)
-        let (entries, base) = (["a", "b-*", "tag:k=v", "tag:k=", "*"], ["--service-register", "::1/128"])
+        let (entries, base) = (
+            ["a", "b-*", "tag:k=v", "tag:k=", "*"], ["--service-register", "::1/128"]
+        )
         for _ in 0..<30 {
             let rules: [(String, [String])] = ["x", "y", "tag"].map {
                 ($0, (0...random.index(below: 3)).map { _ in entries[random.index(below: 5)] })
@@ -45,8 +50,14 @@ import Testing
             let texts: [String] = rules.map { $0 + "=" + $1.joined(separator: ",") }
             let all: [Configuration] = try [
                 Settings.read(base + texts.flatMap { ["--service-allow", $0] }),
-                Settings.read(base, environment: ["PINGD_SERVICE_ALLOW": texts.joined(separator: ",")]),
-                Settings.read(base, file: "service-allow:\n" + rules.map { "  \($0): \($1)\n" }.joined()),
+                Settings.read(
+                    base,
+                    environment: ["PINGD_SERVICE_ALLOW": texts.joined(separator: ",")]
+                ),
+                Settings.read(
+                    base,
+                    file: "service-allow:\n" + rules.map { "  \($0): \($1)\n" }.joined()
+                ),
             ]
             #expect(all.allSatisfy { $0.services.rules == all[0].services.rules }, "\(texts)")
         }
@@ -55,10 +66,14 @@ import Testing
     @Test func `only one reply means that an application has accepted a connection`() {
         var random = SplitMix64(seed: 4)
         for _ in 0..<500 {
-            let body: [UInt8] = (0..<random.index(below: 4)).map { _ in UInt8(random.index(below: 9)) }
+            let body: [UInt8] = (0..<random.index(below: 4)).map { _ in
+                UInt8(random.index(below: 9))
+            }
             #expect((ConnectReply(body, isStreamed: true) == .connected) == (body == [0]))
             let refusal = ConnectReply(body, isStreamed: false)
-            #expect(refusal != .connected && ConnectReply(refusal.body, isStreamed: false) == refusal)
+            #expect(
+                refusal != .connected && ConnectReply(refusal.body, isStreamed: false) == refusal
+            )
         }
     }
 
@@ -68,7 +83,9 @@ import Testing
         ("http://app", "http://127.0.0.1", true), ("unix:/run/a", "unix:/run/.//a", true),
         ("http://app", "http://shop", false), ("http://127.0.0.1:1", "http://127.0.0.1:2", false),
     ])
-    func `another spelling is the same application`(_ one: String, _ other: String, _ isSame: Bool) throws {
+    func `another spelling is the same application`(_ one: String, _ other: String, _ isSame: Bool)
+        throws
+    {
         let places = try [one, other].map { ApplicationPlace(try UpstreamAddress($0)) }
         #expect(places[0].mayBe(places[1]) == isSame)
     }
@@ -93,21 +110,30 @@ import Testing
             service-allow: {admin: ['tag:role=ops'], copy: '*'}
             """
         )
+        #expect(try back.process.ask("GET /proxy/back/").status != 200)
         let front = try ReloadedNode("front", "", joining: back)
         #expect(back.hasLogged("rules=copy"))
-        _ = try back.process.ask("PUT /services/copy/instances/a", body: #"{"address":"\#(admin)"}"#)
+        _ = try back.process.ask(
+            "PUT /services/copy/instances/a",
+            body: #"{"address":"\#(admin)"}"#
+        )
         for name in ["admin", "alias", "web", "copy"] { try front.wait(of: name) }
         func statuses(at node: ReloadedNode) throws -> [Int] {
             let paths = ["web", "admin", "alias", "copy"].map { "/services/\($0)/proxy/" }
             return try (paths + ["/proxy/back/"]).map { try node.process.ask("GET " + $0).status }
         }
         for node in [front, back] { #expect(try statuses(at: node) == [200, 403, 403, 403, 403]) }
-        #expect(try back.process.ask("GET /metrics").body.contains("service_denied_total 8\n"))
+        let metrics: String = try back.process.ask("GET /metrics").body
+        // The first request may have come before the node had its services.
+        #expect([8, 9].contains { metrics.contains("service_denied_total \($0)\n") })
         #expect(try !back.reload(""))
 
         try front.reload("meta: role=ops")
         try eventually { try statuses(at: front) == [200, 200, 200, 200, 200] }
-        let stream = try TestConnection(front.process.httpAddress, request: "GET /proxy/back/stream")
+        let stream = try TestConnection(
+            front.process.httpAddress,
+            request: "GET /proxy/back/stream"
+        )
         #expect(try stream.head().contains("200"))
         try front.reload("meta: role=web")
         try stream.socket.converse([], endsSending: false)
@@ -119,7 +145,10 @@ import Testing
         let closed: String = service + "service-allow: api=other\nservice-weight: api=10000"
         let front = try ReloadedNode("front", closed, joining: back)
         try front.wait(forHealthy: 2, of: "api")
-        let stream = try TestConnection(front.process.httpAddress, request: "POST /services/api/proxy/stream")
+        let stream = try TestConnection(
+            front.process.httpAddress,
+            request: "POST /services/api/proxy/stream"
+        )
         #expect(try stream.head().contains("Pingd-Member: back"))
         try back.reload(closed)
         try stream.socket.converse([], endsSending: false)
@@ -135,7 +164,9 @@ import Testing
         )
         func status(_ line: String, at host: String) throws -> Int {
             let client = try TestConnection(node.process.httpAddress)
-            try client.send("\(line) HTTP/1.1\r\nHost: \(host)\r\nAuthorization: Bearer secret\r\n\r\n")
+            try client.send(
+                "\(line) HTTP/1.1\r\nHost: \(host)\r\nAuthorization: Bearer secret\r\n\r\n"
+            )
             return try client.response().status
         }
         try eventually { try status("GET /services/Api/proxy/x", at: "apps") == 200 }

@@ -38,7 +38,7 @@ extension LocalServices {
     /// Serves the method `pingd.service`.
     package func take(_ call: IncomingCall) -> CallListener {
         guard let parts = ServiceCall(call.body) else {
-            return refuse(call, RelayRefusal(.unreachable, "It has no such service."))
+            return refuse(call, RelayRefusal(.unreachable, "It has no such service; try again."))
         }
         return relay(call, parts.frames, to: parts.service, parts.id)
     }

@@ -42,7 +42,8 @@ enum ProblemAdvice {
         "outbox-full": "see pingctl outbox",
         "only-observing": "ask a node that is a member, with --url",
         "payload-too-large": "send less data",
-        "proxy-not-allowed": "see pingd --service-allow, --proxy-methods and --proxy-path on that node",
+        "proxy-not-allowed":
+            "see pingd --service-allow, --proxy-methods and --proxy-path on that node",
         "registration-not-allowed": "see pingd --service-register",
         "shutting-down": "ask another node with --url",
         "too-many-instances": "remove one with pingctl services remove",

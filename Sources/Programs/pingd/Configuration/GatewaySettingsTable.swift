@@ -21,7 +21,7 @@ enum HTTPSettings: SettingGroup {
                 "File of API tokens, one per line. Requests must present one, except for "
                     + "/healthz and /readyz. To "
                     + "limit a token, list its permissions or services after it: TOKEN read,send "
- + "or TOKEN service=api,shop. Lines "
+                    + "or TOKEN service=api,shop. Lines "
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),

@@ -45,14 +45,21 @@ enum ServiceRuleText {
         return rules
     }
 
-    /// Why a rule can never apply; `nil` if each can, perhaps after a registration.
+    /// Why a rule seems to be for the wrong name; `nil` if none does.
     static func mistake(in settings: ServiceSettings) -> String? {
         let known: Set<ServiceName> = Set(settings.definitions.map(\.name))
-        guard settings.networks.isEmpty,
-            let unknown = settings.rules.keys.filter({ !known.contains($0) }).min()
-        else { return nil }
-        let nearest: String? = Setting.nearest(to: unknown.text, among: known.sorted().map(\.text))
-        return "this node has no service \(unknown); "
-            + (nearest.map { "did you mean \($0)?" } ?? "give the rule to the nodes that have it")
+        let unruled: [String] = known.subtracting(settings.rules.keys).map(\.text).sorted()
+        let mayRegister: Bool = !settings.networks.isEmpty
+        for name in settings.rules.keys.sorted() where !known.contains(name) {
+            let limit: Int = min(2, name.text.utf8.count / 2)
+            if let nearest = Spelling.nearest(to: name.text, among: unruled, atMost: limit) {
+                return "this node has no service \(name); did you mean \(nearest)?"
+                    + (mayRegister ? " If not, give \(nearest) a rule too" : "")
+            }
+            guard mayRegister else {
+                return "this node has no service \(name); give the rule to the nodes that have it"
+            }
+        }
+        return nil
     }
 }
