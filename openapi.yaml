@@ -3928,7 +3928,8 @@ components:
             title: Conflict
             status: 409
             detail: >-
-              The service "db" does not speak HTTP; connect to an address that GET /services/db lists.
+              The service "db" does not speak HTTP; use --forward, or an address that GET
+              /services/db lists.
             code: service-not-http
             retryable: false
     NoHealthyInstance:

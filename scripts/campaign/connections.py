@@ -28,7 +28,7 @@ def socket_at(node: Node) -> socket.socket:
 
 
 class ForwardedConnections(Promise):
-    name = "forwarded"
+    name = "tcp-connections"
 
     def __init__(self, cluster: Cluster, readers: dict[str, StreamReader]) -> None:
         super().__init__(cluster, readers)
