@@ -153,7 +153,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayHealth", "GatewayMessages", "GatewayRequests",
                 "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText",
                 "Journal", "Memberlist", "Messaging", "PrometheusText", "Reactor", "Serf", "TLS",
-                "TextForms", "WireSecurity", logging,
+                "ServiceRouting", "TextForms", "WireSecurity", logging,
             ],
             plugins: ["EmbedFiles"]
         ),

@@ -3252,6 +3252,7 @@ paths:
         The node tells the other members that it leaves. It responds when they have been told, or
         after `timeout`; then `told` is false. It finishes open requests and exits with code 0.
         Further requests meanwhile get the same response. A leave cannot be cancelled.
+        With `--public-ready-path`, that path fails first, for half of `timeout` at most.
       tags: [cluster]
       parameters:
         - name: timeout

@@ -319,7 +319,7 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Replace the file of http-tls-cert, then reload pingd. Open connections go on.
+            Replace the file of http-tls-cert or public-cert, then reload pingd. Open connections go on.
 
       - alert: PingdServiceDown
         # Not for a service whose members have all left on purpose.

@@ -237,8 +237,8 @@ enum NodeRules {
                     ? "The TLS certificate of \(node.name) has expired; clients do not trust it."
                     : "The TLS certificate of \(node.name) expires in "
                         + (days == 0 ? "less than a day." : days == 1 ? "1 day." : "\(days) days."),
-                advice: "Renew the file of --http-tls-cert with its intermediate certificates, "
-                    + "then reload: systemctl reload pingd."
+                advice: "Renew the file of --http-tls-cert or --public-cert with its intermediate "
+                    + "certificates, then reload: systemctl reload pingd."
             )
         ]
     }
@@ -268,7 +268,7 @@ enum NodeRules {
                     of: node.name,
                     "\(node.name) refused \(refused) HTTP connections \(recently(node)).",
                     advice: "Check that clients close unused connections, or raise "
-                        + "http-max-connections."
+                        + "http-max-connections or public-max-connections."
                 )
             )
         }

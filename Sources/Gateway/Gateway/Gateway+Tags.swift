@@ -54,8 +54,9 @@ extension Gateway {
         let member: Member? = core.node?.access.roster.localMember
         var settings: ServiceSettings = settings
         settings.memberHost = member?.host
+        settings.listeners += listeners.map(\.address)
         settings.listeners += [
-            address, proxyAddress, core.dns.map { "\($0.address)" }, member?.address,
+            core.dns.map { "\($0.address)" }, member?.address,
         ].compactMap(\.self)
         do throws(Problem) {
             try core.node?.localServices.adopt(settings)

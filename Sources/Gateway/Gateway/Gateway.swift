@@ -4,35 +4,35 @@ import GatewayAPI
 import GatewayCluster
 import GatewayMessages
 package import GatewayRequests
-import GatewayTraffic
+package import GatewayTraffic
 import HTTP1
 import HTTPServer
 import Logging
 import Memberlist
 import Messaging
 import Reactor
+import ServiceRouting
 package import TLS
 import TextForms
 
 /// Serves the HTTP API of a running node, which `openapi.yaml` describes.
 package final class Gateway: Sendable {
-    private let server: Server
-    /// The server that relays requests to applications, if they have a listener of their own.
-    private let proxyServer: Server?
-    private var servers: [Server] { [server] + (proxyServer.map { [$0] } ?? []) }
+    /// The API's listener comes first.
+    let listeners: [GatewayListener]
+    private var server: Server { listeners[0].server }
+    private var servers: [Server] { listeners.map(\.server) }
     let core: GatewayCore
 
     /// Where the API listens: `127.0.0.1:8946` with the real port, or `unix:/path`.
     package var address: String { server.boundAddress }
     /// Where the listener for applications is; `nil` if there is none.
-    package var proxyAddress: String? { proxyServer?.boundAddress }
+    package var proxyAddress: String? { listeners.first { $0.role == .proxy }?.address }
 
-    /// The certificate that all listeners show; `nil` without TLS.
+    /// The certificate of the API and the proxy; `nil` without TLS.
     package var identity: ServerIdentity? { server.identity }
 
-    private init(_ server: Server, _ proxyServer: Server?, _ core: GatewayCore) {
-        self.server = server
-        self.proxyServer = proxyServer
+    private init(_ listeners: [GatewayListener], _ core: GatewayCore) {
+        self.listeners = listeners
         self.core = core
     }
 
@@ -95,32 +95,47 @@ package final class Gateway: Sendable {
         }
     }
 
-    /// Starts the API, which listens when this returns.
-    package static func start(_ core: GatewayCore) throws(GatewayStartError) -> Gateway {
-        let (settings, logger) = (core.settings, core.logger)
-        try validate(settings)
-        let server = try listen(on: settings.listen, settings, core.routes, logger)
-        core.start(on: server)
-        logger.info("HTTP API is listening", metadata: ["address": "\(server.boundAddress)"])
-        guard case .listener(let listener) = settings.proxyPlace, let node = core.node else {
-            return Gateway(server, nil, core)
-        }
+    /// Starts the API and the other listeners, which listen when this returns.
+    package static func start(
+        _ core: GatewayCore,
+        publishing published: PublicSettings = PublicSettings()
+    ) throws(GatewayStartError) -> Gateway {
+        try validate(core.settings)
+        var all: [GatewayListener] = [
+            try GatewayListener(.api, on: core.settings.listen, core.routes, core)
+        ]
+        guard let node = core.node else { return Gateway(all, core) }
         do throws(GatewayStartError) {
-            let proxy = try listen(on: listener, settings, node.proxyRoutes, logger)
-            logger.info("proxy is listening", metadata: ["address": "\(proxy.boundAddress)"])
-            return Gateway(server, proxy, core)
+            if case .listener(let address) = core.settings.proxyPlace {
+                all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
+            }
+            node.sites.adopt(published)
+            for listener in published.listeners where listener.isSecure {
+                let routes: Router = node.sites.router(redirect: nil)
+                all.append(try GatewayListener(.visitors, on: listener.address, routes, core))
+            }
+            let secure: String? = all.first { $0.role == .visitors }?.address
+            for address in published.listeners.filter({ !$0.isSecure }).map(\.address) {
+                let routes: Router = node.sites.router(
+                    redirect: secure.map { SecureRedirect(from: "\(address)", to: $0) }
+                )
+                all.append(try GatewayListener(.visitors, on: address, isPlain: true, routes, core))
+            }
         } catch {
-            server.beginShutdown(grace: .zero)
-            throw .ofProxy(error)
+            for listener in all { listener.server.beginShutdown(grace: .zero) }
+            throw error
         }
+        return Gateway(all, core)
     }
 
     /// Replaces the certificate, tokens, permissions, host names and limits, except for the limit
-    /// per address, and how long former members are kept.
+    /// per address, how long former members are kept, and what is published.
     ///
     /// The other settings are ignored. Invalid settings change nothing. Connections and requests
     /// that the new settings refuse have ended when `turned()` returns.
-    package func update(_ settings: GatewaySettings) throws(GatewayStartError) {
+    package func update(_ settings: GatewaySettings, publishing published: PublicSettings? = nil)
+        throws(GatewayStartError)
+    {
         var settings = settings
         // A listener without TLS goes on without it, so client certificates do not protect it.
         if !server.speaksTLS { settings.identity = nil }
@@ -128,13 +143,8 @@ package final class Gateway: Sendable {
         core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
         core.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         core.history.keep(settings.retention)
-        var serverSettings = ServerSettings(address: .passed(-1))
-        settings.limits.apply(to: &serverSettings)
-        for server in servers {
-            server.update(serverSettings.limits, connections: serverSettings.connections)
-            if let identity = settings.identity { server.replaceIdentity(with: identity) }
-            server.readmit()
-        }
+        if let published { core.node?.sites.adopt(published) }
+        for listener in listeners { listener.update(settings, core.node?.sites) }
     }
 
     /// Runs `work` between the changes that clients and members make to the keyring.
@@ -148,28 +158,36 @@ package final class Gateway: Sendable {
     /// Returns when every HTTP thread has completed a turn since the call, or has ended.
     package func turned() async { for server in servers { await server.turned() } }
 
-    private static func listen(
-        on listener: GatewaySettings.Listen,
-        _ settings: GatewaySettings,
-        _ routes: Router,
-        _ logger: Logger
-    ) throws(GatewayStartError) -> Server {
-        let address: ListenAddress =
-            switch listener {
-            case .tcp(let host, let port): .tcp(host: host, port: port)
-            case .unix(let path): .unix(path: path)
-            case .passed(let number): .passed(number)
-            }
-        var serverSettings = ServerSettings(address: address)
-        serverSettings.identity = settings.identity
-        serverSettings.threads = settings.threads
-        serverSettings.longestReply = GatewaySettings.longestWait
-        settings.limits.apply(to: &serverSettings)
-        do {
-            return try Server.start(serverSettings, router: routes, logger: logger)
-        } catch {
-            throw GatewayStartError(error)
+    /// What the public listeners serve now.
+    package var published: PublicSettings? { core.node?.sites.settings }
+
+    /// The address at which other machines reach all applications without a token, and the HTTP
+    /// services known so far; `nil` if there is no such address.
+    package var exposure: (address: String, services: [String])? {
+        let address: String = proxyAddress ?? address
+        let host: Substring = HostPort(authority: address).host.trimmed { $0 == "[" || $0 == "]" }
+        guard core.node != nil, SocketAddress(literal: String(host), port: 0)?.isLoopback == false,
+            !core.admission.takesTokens(), identity?.asksForCertificates != true,
+            core.admission.allows(.send)
+        else { return nil }
+        let services: [Service] = core.roster.servicesSoFar.services.filter { service in
+            service.instances.contains { $0.offer.scheme != .tcp }
         }
+        return (address, services.map(\.name.text))
+    }
+
+    /// How long `dismissVisitors` takes at most.
+    package var visitorDelay: Duration { core.node?.sites.delay ?? .zero }
+
+    /// Fails the readiness path, serves on for `visitorDelay`, and closes the public listeners.
+    ///
+    /// Their open requests have `grace` from then on.
+    package func dismissVisitors(grace: Duration) async {
+        let servers: [Server] = listeners.filter { $0.role == .visitors }.map(\.server)
+        for server in servers { server.closeAfterResponses() }
+        await core.node?.sites.withdraw()
+        for server in servers { server.beginShutdown(grace: grace) }
+        for server in servers { await server.turned() }
     }
 
     /// Has clients open a new connection for each further request, before the node leaves.
@@ -186,7 +204,7 @@ package final class Gateway: Sendable {
     /// Requests that wait for news get their answer at once.
     package func shutdown(grace: Duration) async {
         core.node?.endWaits()
-        proxyServer?.beginShutdown(grace: grace)
+        for server in servers { server.beginShutdown(grace: grace) }
         for server in servers { await server.shutdown(grace: grace) }
         core.node?.localServices.stop()
         core.node?.proxy?.stop()

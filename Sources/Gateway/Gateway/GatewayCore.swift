@@ -31,7 +31,7 @@ package final class GatewayCore: ObserverDelegate {
     var feed: Feed { parts.feed }
     private let parts: GatewayParts
     private let observing: ObserverRoutes?
-    private let server = ServerReference()
+    let server = ServerReference()
     private let memory: MemberMemory?
     private let methods: [String: CallMethod]
 
@@ -62,11 +62,7 @@ package final class GatewayCore: ObserverDelegate {
             records.wake()
         }
 
-        var routes = Router()
-        routes.admission = admission.judge
-        routes.admissionVersion = admission.version
-        routes.fieldChange = admission.fieldChange
-        routes.problem = { Problem.server($0).response }
+        var routes: Router = admission.makeRouter()
         MembersRoute(roster: roster, history: history, server: server).add(to: &routes)
         DiscoveryRoute(roster: roster, server: server).add(to: &routes)
         OwnerRoute(roster: roster, server: server).add(to: &routes)
@@ -90,7 +86,6 @@ package final class GatewayCore: ObserverDelegate {
 
     /// Begins the work in the background, now that the API listens.
     func start(on server: Server) {
-        self.server.set(server)
         dns?.serve(roster)
         parts.feed.listen(at: server.boundAddress) { [consumers = node?.consumers] arePings in
             consumers?.wake(isPing: arePings)

@@ -95,6 +95,41 @@ extension GatewaySettings.Listen: CustomStringConvertible {
     }
 }
 
+/// Whom a listener serves.
+package enum ListenerRole: Sendable {
+    case api
+    /// Clients of the API that ask for applications (`--proxy-listen`).
+    case proxy
+    /// Everybody (`--public-listen`).
+    case visitors
+
+    /// The listener's name in the log and in errors.
+    package var name: String {
+        switch self {
+        case .api: "HTTP API"
+        case .proxy: "proxy"
+        case .visitors: "public listener"
+        }
+    }
+
+    package var flag: String {
+        switch self {
+        case .api: "--http"
+        case .proxy: "--proxy-listen"
+        case .visitors: "--public-listen"
+        }
+    }
+
+    /// The error as one of this listener.
+    package func own(_ error: GatewayStartError) -> GatewayStartError {
+        switch self {
+        case .api: error
+        case .proxy: .ofProxy(error)
+        case .visitors: .ofPublic(error)
+        }
+    }
+}
+
 /// Limits for HTTP clients, each and together.
 package struct GatewayLimits: Equatable, Sendable {
     /// Connections open at once; above it 503 and close.
@@ -145,6 +180,7 @@ package struct GatewayLimits: Equatable, Sendable {
         settings.limits.bodyTime = bodyTimeout
         settings.limits.idle = idleTimeout
         settings.limits.announcesIdle = true
+        settings.limits.allowsLooseTargets = true
         settings.limits.writeStall = writeTimeout
         settings.limits.pipelined = pipelined
         settings.limits.requestLineBytes = requestLineBytes
@@ -176,6 +212,8 @@ package enum GatewayStartError: Error, Equatable, Sendable {
     case system(String)
     /// The listener for applications has this error, and not that of the API.
     indirect case ofProxy(GatewayStartError)
+    /// A public listener has this error.
+    indirect case ofPublic(GatewayStartError)
 
     package init(_ error: ServerStartError) {
         self =
@@ -198,7 +236,7 @@ package enum GatewayStartError: Error, Equatable, Sendable {
             .addressNotAvailable, .unixPathOccupied, .unixPathInvalid, .notAListener:
             true
         case .system: false
-        case .ofProxy(let error): error.isUsersConfiguration
+        case .ofProxy(let error), .ofPublic(let error): error.isUsersConfiguration
         }
     }
 }
@@ -209,10 +247,15 @@ extension GatewayStartError: CustomStringConvertible {
     private func sentence(about listener: String) -> String {
         switch self {
         case .ofProxy(let error): error.sentence(about: "the proxy")
+        case .ofPublic(.permissionDenied(let address)):
+            "the public listener may not listen on \(address); give pingd the capability "
+                + "CAP_NET_BIND_SERVICE, or use a port above 1023"
+        case .ofPublic(let error): error.sentence(about: "the public listener")
         case .openBindWithoutToken(let address):
             "\(listener) needs a token on \(address), because other machines can reach it; set "
                 + "--http-token-file or --http-tls-client-ca, or allow requests without a token "
-                + "with --http-insecure"
+                + "with --http-insecure, which exposes every service; for a web site use "
+                + "--public-listen"
         case .emptyToken: "the HTTP token is empty; use visible ASCII characters"
         case .unusableToken: "the HTTP token must be visible ASCII characters"
         case .threadsOutOfRange(let threads):

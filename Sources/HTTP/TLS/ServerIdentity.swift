@@ -14,12 +14,18 @@ package final class ServerIdentity: Sendable {
     package let expiry: Int64
     /// From when the renewal of one of those is overdue, in seconds since 1970.
     package let renewal: Int64
+    /// The file of the certificate; empty if there is one for each host.
+    package let path: String
     /// The authorities of clients.
     private let authorities: Set<Fingerprint>
-    private let context: copenssl_context
+    let context: copenssl_context
+    /// `nil` if all clients are shown the same certificate.
+    private let certificates: HostCertificates?
 
     /// Checks that the files belong together and are valid at `now`, in seconds since 1970.
-    package init(_ files: ServerFiles, at now: Int64) throws(CertificateError) {
+    ///
+    /// Without `now`, the dates are not checked.
+    package init(_ files: ServerFiles, at now: Int64?) throws(CertificateError) {
         if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
         let key = files.key ?? files.certificate
         try files.certificate.requirePEM(isKey: false)
@@ -33,7 +39,7 @@ package final class ServerIdentity: Sendable {
                 return authorities.withText { copenssl_server(certificate, key, $0) }
             }
         }
-        context = loaded.context
+        (context, certificates, path) = (loaded.context, nil, files.certificate.path)
         let periods: [Validity] = Self.periods(of: loaded.context)
         expiry = periods.map(\.until).min() ?? 0
         renewal = periods.map(\.renewal).min() ?? 0
@@ -43,8 +49,19 @@ package final class ServerIdentity: Sendable {
         let file = files.certificate.path
         // An expired intermediate certificate is only warned of: clients may have a newer one.
         guard let own = periods.first else { throw .noCertificate(file) }
+        guard let now else { return }
         guard now < own.until else { throw .expired(file, since: own.until) }
         guard now >= own.from else { throw .notYetValid(file, until: own.from) }
+    }
+
+    /// Shows each client the certificate of the host that it asks for.
+    package init(choosingAmong certificates: HostCertificates) throws(CertificateError) {
+        if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
+        (context, self.certificates) = (certificates.makeContext(), certificates)
+        let first: ServerIdentity? = certificates.all.min { $0.renewal < $1.renewal }
+        (expiry, renewal) = (certificates.all.map(\.expiry).min() ?? .max, first?.renewal ?? .max)
+        (authorities, asksForCertificates, path) = ([], false, "")
+        guard context.pointer != nil else { throw .noLibrary("there is no memory") }
     }
 
     deinit { copenssl_context_free(context) }
@@ -53,7 +70,9 @@ package final class ServerIdentity: Sendable {
     ///
     /// A ticket counts only if its client's certificate is valid at `now`, in seconds since 1970.
     package func accept(on socket: Int32, at now: Int64) throws(Errno) -> TLSStream {
-        try TLSStream(copenssl_accept(context, socket, now))
+        let stream: TLSStream = try TLSStream(copenssl_accept(context, socket, now))
+        stream.certificates = certificates
+        return stream
     }
 
     /// Whether a client that this or a former identity has verified is trusted at `now`.

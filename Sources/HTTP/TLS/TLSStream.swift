@@ -29,6 +29,8 @@ package final class TLSStream {
     private static let nameLimit: Int = 16
 
     private let pointer: OpaquePointer
+    /// Kept for the handshake, which may go on after a reload has replaced them.
+    var certificates: HostCertificates?
     /// Whether the last read may have left bytes, or the end of the stream, in the socket.
     package private(set) var mayHaveLeft = false
 
@@ -42,7 +44,10 @@ package final class TLSStream {
 
     /// Carries the handshake on, as far as the socket allows.
     package func shakeHands() -> Step {
-        switch copenssl_shake_hands(pointer) {
+        let step: copenssl_step = copenssl_shake_hands(pointer)
+        // Renegotiation is off, so no certificate is chosen again.
+        if step == COPENSSL_DONE { certificates = nil }
+        return switch step {
         case COPENSSL_DONE: .done
         case COPENSSL_WANTS_READ: .wantsRead
         case COPENSSL_WANTS_WRITE: .wantsWrite

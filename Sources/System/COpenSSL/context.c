@@ -44,17 +44,19 @@ static int has_ended(void) {
 
 // MARK: Contexts
 
-/// Chooses HTTP/1.1 (RFC 7301). A client that knows other protocols alone is refused.
+/// Chooses HTTP/1.1, or else 1.0 (RFC 7301). A client that knows other protocols alone is refused.
 static int choose_protocol(SSL *connection, const unsigned char **chosen, unsigned char *length,
                            const unsigned char *offered, unsigned int count, void *unused) {
-    static const char name[] = "http/1.1";
+    static const char names[][9] = {"http/1.1", "http/1.0"};
     (void)connection, (void)unused;
-    for (unsigned int i = 0; i < count; i += 1 + offered[i]) {
-        if (offered[i] != sizeof name - 1 || i + sizeof name > count) continue;
-        if (memcmp(offered + i + 1, name, sizeof name - 1) != 0) continue;
-        *chosen = offered + i + 1;
-        *length = sizeof name - 1;
-        return SSL_TLSEXT_ERR_OK;
+    for (int n = 0; n < 2; n++) {
+        for (unsigned int i = 0; i < count; i += 1 + offered[i]) {
+            if (offered[i] != sizeof *names - 1 || i + sizeof *names > count) continue;
+            if (memcmp(offered + i + 1, names[n], offered[i]) != 0) continue;
+            *chosen = offered + i + 1;
+            *length = offered[i];
+            return SSL_TLSEXT_ERR_OK;
+        }
     }
     return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
@@ -218,9 +220,21 @@ static void narrow_ciphers(SSL_CTX *context) {
     }
 }
 
+static void prepare_server(SSL_CTX *context) {
+    static const unsigned char name[] = "pingd";
+    narrow_ciphers(context);
+    set_groups(context);
+    libssl.SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
+    // Many clients close without a word. HTTP itself tells whether a request is whole.
+    libssl.SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+    // One ticket, as each connection brings the next.
+    libssl.SSL_CTX_set_num_tickets(context, 1);
+    // Without a name, tickets of clients with certificates would be refused.
+    libssl.SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
+}
+
 copenssl_loaded copenssl_server(copenssl_text certificates, copenssl_text key,
                                 copenssl_text authorities) {
-    static const unsigned char name[] = "pingd";
     copenssl_loaded loaded = {0};
     if (copenssl_tls_problem() != NULL) return (copenssl_loaded){.flaw = COPENSSL_REFUSED};
     SSL_CTX *context = new_context(libssl.TLS_server_method());
@@ -232,15 +246,7 @@ copenssl_loaded copenssl_server(copenssl_text certificates, copenssl_text key,
         copenssl_limit_tickets(context);
     }
     if (flaw != COPENSSL_FINE) return flawed(context, flaw);
-    narrow_ciphers(context);
-    set_groups(context);
-    libssl.SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
-    // Many clients close without a word. HTTP itself tells whether a request is whole.
-    libssl.SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
-    // One ticket, as each connection brings the next.
-    libssl.SSL_CTX_set_num_tickets(context, 1);
-    // Without a name, tickets of clients with certificates would be refused.
-    libssl.SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
+    prepare_server(context);
     loaded.context.pointer = context;
     return loaded;
 }
@@ -270,4 +276,39 @@ copenssl_loaded copenssl_identify(copenssl_context context, copenssl_text certif
 
 void copenssl_context_free(copenssl_context context) {
     if (context.pointer != NULL) libssl.SSL_CTX_free(context.pointer);
+}
+
+// MARK: A certificate for each host
+
+copenssl_loaded copenssl_choosing_server(int (*choose)(SSL *, void *), void *owner) {
+    if (copenssl_tls_problem() != NULL) return (copenssl_loaded){.flaw = COPENSSL_REFUSED};
+    SSL_CTX *context = new_context(libssl.TLS_server_method());
+    if (context == NULL) return flawed(NULL, COPENSSL_REFUSED);
+    prepare_server(context);
+    libssl.SSL_CTX_set_cert_cb(context, choose, owner);
+    return (copenssl_loaded){.context.pointer = context};
+}
+
+const char *copenssl_wanted_host(SSL *connection) {
+    return libssl.SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name);
+}
+
+int copenssl_show(SSL *connection, copenssl_context source) {
+    STACK_OF(X509) *chain = NULL;
+    libssl.SSL_CTX_ctrl(source.pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain);
+    return libssl.SSL_use_cert_and_key(connection, libssl.SSL_CTX_get0_certificate(source.pointer),
+                                       libssl.SSL_CTX_get0_privatekey(source.pointer), chain, 1);
+}
+
+void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *), void *list) {
+    const X509 *certificate = libssl.SSL_CTX_get0_certificate(context.pointer);
+    if (certificate == NULL) return;
+    void *names = libcrypto.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    for (int i = 0; i < libcrypto.OPENSSL_sk_num(names); i++) {
+        const GENERAL_NAME *name = libcrypto.OPENSSL_sk_value(names, i);
+        if (name->type != GEN_DNS) continue;
+        const ASN1_IA5STRING *text = name->d.dNSName;
+        take((copenssl_text){.bytes = text->data, .count = (size_t)text->length}, list);
+    }
+    libcrypto.GENERAL_NAMES_free(names);
 }

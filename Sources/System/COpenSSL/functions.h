@@ -57,6 +57,7 @@
     F(EVP_PKEY_Q_keygen) \
     F(EVP_PKEY_free) \
     F(EVP_sha256) \
+    F(GENERAL_NAMES_free) \
     F(OPENSSL_init_crypto) \
     F(OPENSSL_sk_num) \
     F(OPENSSL_sk_value) \
@@ -86,6 +87,7 @@
     F(X509_free) \
     F(X509_get0_notAfter) \
     F(X509_get0_notBefore) \
+    F(X509_get_ext_d2i) \
     F(X509_get_serialNumber) \
     F(X509_get_subject_name) \
     F(X509_getm_notAfter) \
@@ -107,11 +109,13 @@
     F(SSL_CTX_free) \
     F(SSL_CTX_get0_certificate) \
     F(SSL_CTX_get0_param) \
+    F(SSL_CTX_get0_privatekey) \
     F(SSL_CTX_get_cert_store) \
     F(SSL_CTX_get_ciphers) \
     F(SSL_CTX_new) \
     F(SSL_CTX_set_alpn_protos) \
     F(SSL_CTX_set_alpn_select_cb) \
+    F(SSL_CTX_set_cert_cb) \
     F(SSL_CTX_set_cipher_list) \
     F(SSL_CTX_set_default_verify_paths) \
     F(SSL_CTX_set_num_tickets) \
@@ -131,6 +135,7 @@
     F(SSL_get0_verified_chain) \
     F(SSL_get_error) \
     F(SSL_get_rbio) \
+    F(SSL_get_servername) \
     F(SSL_get_session) \
     F(SSL_get_verify_result) \
     F(SSL_has_pending) \
@@ -142,6 +147,7 @@
     F(SSL_set_bio) \
     F(SSL_set_connect_state) \
     F(SSL_shutdown) \
+    F(SSL_use_cert_and_key) \
     F(SSL_write_ex) \
     F(TLS_client_method) \
     F(TLS_server_method)

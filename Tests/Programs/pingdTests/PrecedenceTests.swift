@@ -128,6 +128,10 @@ import Testing
             "service-check-status": "a=200", "service-check-command": "a=true",
             "service-check-timeout": "3s", "service-register": "127.0.0.1/32",
             "shutdown-timeout": "1s",
+            "public-listen": "127.0.0.1:1", "publish": "h/a=b", "public-acme-webroot": "/",
+            "public-acme-peer": "http://h", "public-trusted-proxy": "10.0.0.1",
+            "public-ready-path": "/r", "public-shutdown-delay": "3s", "public-idle-timeout": "3s",
+            "public-max-connections": "9", "public-max-connections-per-address": "9",
             "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.
@@ -140,6 +144,7 @@ import Testing
             "service-check-command": ["service": ["a=http://h"]],
             "service-check-host": ["service": ["a=http://h"], "service-check": ["a=/"]],
             "service-check-status": ["service": ["a=http://h"], "service-check": ["a=/"]],
+            "publish": ["public-listen": ["1"]], "public-ready-path": ["public-listen": ["1"]],
             "service-domain": ["proxy-listen": ["h"]],
             "delegate-protocol-min": [
                 "delegate-protocol-max": ["3"], "delegate-protocol-version": ["2"],
@@ -149,7 +154,7 @@ import Testing
         // Tokens, keys and certificates are in files: they have tests of their own.
         let files =
             ["http-token-file", "keyring", "upstream-ca"] + TLSSettings.settings.map(\.name)
-            + ["observe-tls-ca", "observe-tls-cert", "observe-tls-key"]
+            + ["observe-tls-ca", "observe-tls-cert", "observe-tls-key", "public-cert"]
         for setting in Setting.all where !files.contains(setting.name) {
             let name = setting.name
             let text = try #require(values[name], "\(name) is not tried")
@@ -180,7 +185,7 @@ import Testing
 
     @Test func `every flag gives its own setting, and no other`() throws {
         // Each flag is in another combination of these command lines.
-        for bit in 0..<7 {
+        for bit in 0..<8 {
             let given = Setting.all.enumerated().filter { index, _ in (index + 1) >> bit & 1 == 1 }
                 .map(\.element)
             let arguments = given.flatMap { setting in

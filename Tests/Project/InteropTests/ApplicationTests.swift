@@ -65,6 +65,68 @@ extension RealPrograms {
             try page.close()
         }
 
+        @Test(.enabled(if: Installation.hasApplications, "no Django: scripts/test --peers"))
+        func `a public site has its own login, uploads and WebSockets over TLS`() throws {
+            let (web, chat, plain, secure) = (
+                TestPort.next(), TestPort.next(), TestPort.next(), TestPort.next()
+            )
+            let (origin, tokens) = ("https://localhost:\(secure)", Temporary.path())
+            try "s3cret".write(toFile: tokens, atomically: true, encoding: .utf8)
+            try Self.start("django_site.py", ["\(web)", "\(chat)", origin, Temporary.path()])
+            let two = try NodeProcess.local(
+                "node2",
+                [
+                    "--service", "web=http://127.0.0.1:\(web)", "--service",
+                    "chat=http://127.0.0.1:\(chat)",
+                ]
+            )
+            let one = try NodeProcess.local(
+                "node1",
+                [
+                    "--join", two.address, "--http-token-file", tokens, "--shutdown-timeout",
+                    "100ms",
+                    "--public-listen", "127.0.0.1:\(plain),https://127.0.0.1:\(secure)",
+                    "--public-cert", try IssuedCertificate("/CN=site").bundlePath,
+                    "--publish", "localhost=web,localhost/chat=chat",
+                ]
+            )
+            let page = try BrowserPage()
+            try eventually("both services", within: .seconds(60)) {
+                let heads = try TestProgram(installed: "curl").run([
+                    "-ski", origin, origin + "/chat",
+                ])
+                return heads.output.contains(" 302 ") && heads.output.contains(" 426 ")
+            }
+            try page.order("Security.setIgnoreCertificateErrors", ["ignore": true])
+            try page.go(to: "http://localhost:\(plain)/?q=[100%]")
+            try page.waits("the login", until: "window.login?.password")
+            try page.run(
+                "login.username.value = 'ann'; login.password.value = 's3cret'; login.submit()"
+            )
+            try page.waits("the form", until: "window.upload?.photo")
+            try page.run(
+                """
+                const chosen = new DataTransfer();
+                chosen.items.add(new File([new Uint8Array(5000000)], 'photo[1].jpg'));
+                upload.photo.files = chosen.files;
+                upload.submit()
+                """
+            )
+            try page.waits("the upload", until: "window.size?.textContent === '5000000'")
+            try page.run(
+                """
+                window.socket = new WebSocket('wss://' + location.host + '/chat');
+                socket.onopen = () => socket.send(location.origin);
+                socket.onmessage = event => window.said = event.data
+                """
+            )
+            try page.waits("the chat", until: "window.said === 'ann: \(origin)'")
+            #expect(try one.ask("GET /services/web/proxy/").status == 401)
+            try one.stop()
+            try page.waits("the end of the socket", until: "socket.readyState === WebSocket.CLOSED")
+            try page.close()
+        }
+
         @Test(.enabled(if: Installation.hasApplications, "no websockets: scripts/test --peers"))
         func `a WebSocket stays open through two nodes`() throws {
             let port = TestPort.next()

@@ -23,6 +23,7 @@ final class NodeFeatures: Sendable {
     let streams: StreamLimit
     let monitor: RequestMonitor = RequestMonitor()
     let relay: RequestRelay
+    let sites: PublicRoute
     let announcer: ServiceAnnouncer
     let records: RecordDriver
     let metadata: MetadataEditor
@@ -78,6 +79,7 @@ final class NodeFeatures: Sendable {
             counts: proxyCounts,
             timeout: proxy?.responseTimeout ?? .seconds(65)
         )
+        sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
@@ -149,7 +151,9 @@ final class NodeFeatures: Sendable {
             await localServices.drainAll()
             await eventsAndQueries.finish()
         }
-        LeaveRoute(access: access, finish: finish, whenLeft: hooks.whenLeft).add(to: &routes)
+        LeaveRoute(access: access, sites: sites, finish: finish, whenLeft: hooks.whenLeft).add(
+            to: &routes
+        )
         KeysRoute(keys, access: access).add(to: &routes)
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)

@@ -142,6 +142,7 @@ struct HealthRoute: Sendable {
 /// A second request during the first one waits for the same leave.
 struct LeaveRoute: Sendable {
     let access: NodeAccess
+    let sites: PublicRoute
     /// Drains the services, and sends the user events that were accepted.
     let finish: @Sendable () async -> Void
     /// Runs when the response is on its way; pingd then ends.
@@ -154,8 +155,11 @@ struct LeaveRoute: Sendable {
     private func leave(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
+        // The client waits little longer than its timeout.
+        let delay: Duration = min(sites.delay, timeout / 2)
         let finishing = ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout
-        return .respondingTask(.node(after: finishing + timeout * 2)) { responder in
+        return .respondingTask(.node(after: finishing + timeout * 2 + delay)) { responder in
+            await sites.withdraw(within: delay)
             await finish()
             await access.node.finishCalls(within: timeout)
             let response = await leave(within: timeout)

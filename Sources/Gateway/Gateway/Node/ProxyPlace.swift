@@ -24,10 +24,7 @@ extension NodeFeatures {
 
     /// Everything that the listener for applications serves.
     var proxyRoutes: Router {
-        var routes = Router()
-        routes.admission = proxyAdmission.judge
-        routes.admissionVersion = proxyAdmission.version
-        routes.problem = { Problem.server($0).response }
+        var routes: Router = proxyAdmission.makeRouter()
         proxyRoute(for: .all).add(to: &routes, hosts: proxyAdmission)
         return routes
     }

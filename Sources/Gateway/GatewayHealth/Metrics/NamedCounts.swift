@@ -36,12 +36,12 @@ extension ExpositionWriter {
     }
 }
 
-/// The metrics of the API's certificate.
+/// The metrics of the certificate that has to be renewed first.
 extension ServerIdentity {
     static let metrics: [Metric<ServerIdentity>] = [
         .gauge(
             "http_certificate_expiry_timestamp_seconds",
-            "When the TLS certificate of the API expires, in seconds since 1970.",
+            "When the next TLS certificate of a listener expires, in seconds since 1970.",
             named: .certificateExpiry
         ) { $0.expiry },
         .gauge(
@@ -59,8 +59,7 @@ extension CountName {
 
 extension ServerReference {
     package var readings: Readings {
-        let statistics = server?.statistics ?? ServerStatistics()
-        return Readings(ServerStatistics.metrics, of: statistics)
+        Readings(ServerStatistics.metrics, of: statistics)
             + Readings(ServerIdentity.metrics, of: identity)
     }
 }

@@ -93,7 +93,10 @@ package final class AccessPolicy: Sendable {
 
     func refusal(of head: RequestHeadInfo) -> Problem? {
         let host = head.fields["Host"]
-        if let host, !isOurs(host) { return .misdirected(host: host) }
+        if let host, !isOurs(host) {
+            return applications == .only
+                ? .misdirected(applicationHost: host) : .misdirected(host: host)
+        }
         let site = head.fields["Sec-Fetch-Site"]
         if !origins.allow(head.fields) {
             for origin in head.fields.values(of: "Origin") where !isSame(origin, as: host) {
@@ -102,17 +105,19 @@ package final class AccessPolicy: Sendable {
                 if origin == "null", site == "same-origin" { continue }
                 return .foreignOrigin(origin)
             }
-            if let site, isForeign(site, head) { return .foreignSite }
+            if let site, isForeign(site, head) {
+                return origins.isEmpty ? .foreignSite : .unnamedOrigin
+            }
         }
         if let refusal = refusalByPermission(head) { return refusal }
         guard servesApplications(at: host), !Self.isRelayed(head), host.flatMap(service) == nil
         else { return nil }
-        return .server(.notFound(path: head.path))
+        return .noApplication(at: head.path)
     }
 
     /// Whether the path leads to an application; below `/services`, only those need `send`.
     private static func isRelayed(_ head: RequestHeadInfo) -> Bool {
-        head.path.hasPrefix("/proxy/") || head.group == .send && head.path.hasPrefix("/services/")
+        head.group == .send && (head.path.hasPrefix("/proxy/") || head.path.hasPrefix("/services/"))
     }
 
     /// The first label of a host like `api.localhost`; `nil` for the node's own names and others.
@@ -239,6 +244,16 @@ package final class AccessControl: Sendable {
     package init(_ policy: AccessPolicy, prompt: @escaping Prompt = { $1 }) {
         current = Mutex(policy)
         self.prompt = prompt
+    }
+
+    /// A router without routes that applies the current policy, and words its errors as the API.
+    package func makeRouter() -> Router {
+        var router: Router = Router()
+        router.admission = judge
+        router.admissionVersion = version
+        router.fieldChange = fieldChange
+        router.problem = { Problem.server($0).response }
+        return router
     }
 
     /// Replaces the policy for all requests that come after this.

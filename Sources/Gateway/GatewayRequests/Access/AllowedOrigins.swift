@@ -14,6 +14,8 @@ struct AllowedOrigins: Sendable {
 
     init(_ origins: [WebOrigin]) { self.origins = Set(origins.map(\.description)) }
 
+    var isEmpty: Bool { origins.isEmpty }
+
     /// Whether all `Origin` fields of a request name an allowed page; false without one.
     func allow(_ fields: HeaderFields) -> Bool { origin(in: fields) != nil }
 

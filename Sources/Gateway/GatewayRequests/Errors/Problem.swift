@@ -157,6 +157,30 @@ extension Problem {
         return Problem(.misdirectedRequest, "misdirected-request", detail)
     }
 
+    /// The same at the listener for applications, where `--http-host` alone leads to no service.
+    static func misdirected(applicationHost host: String) -> Problem {
+        let detail: String =
+            "The host \(host) names no service here. Use --publish with --public-listen for a web "
+            + "site, --service-domain for NAME.DOMAIN, or --http-host for a name of this node."
+        return Problem(.misdirectedRequest, "misdirected-request", detail)
+    }
+
+    /// The path leads nowhere at an address that serves only applications.
+    static func noApplication(at path: String) -> Problem {
+        let detail: String =
+            "There is nothing at \(path); applications are at /services/NAME/proxy/, "
+            + "/proxy/MEMBER/ and the host NAME.localhost."
+        return Problem(.notFound, "not-found", detail)
+    }
+
+    /// As `foreignSite`, at a node that allows some origins.
+    static let unnamedOrigin: Problem = Problem(
+        .forbidden,
+        "foreign-origin",
+        "This request from another site has no Origin to compare with --http-origin; give the "
+            + "element the attribute crossorigin, or serve the application with --publish."
+    )
+
     static func foreignOrigin(_ origin: String) -> Problem {
         Problem(
             .forbidden,

@@ -127,7 +127,10 @@ package final class ProxyBackend: Sendable {
         // Removed here too, because the peer may not have done it.
         var fields = head.fields.forwardable(except: Self.replaced)
         fields.reserve(128)
-        if caller != name { fields.append("Via", via) }
+        // Only a public listener relays `Host`. Its visitors must not learn this node's name from
+        // an application that shows its requests.
+        let publicHost: String? = head.fields["Host"]
+        if caller != name, publicHost == nil { fields.append("Via", via) }
         let address = PublicAddress(forwardedIn: head.fields).map {
             ApplicationAddress(
                 authority,
@@ -138,7 +141,7 @@ package final class ProxyBackend: Sendable {
         }
         address?.translateRequest(&fields)
         if address?.publicAddress.prefix.isEmpty == true { fields.remove("X-Forwarded-Prefix") }
-        fields.append("Host", address?.authority ?? authority)
+        fields.append("Host", address?.authority ?? publicHost ?? authority)
         if head.isUpgrade, let wanted = head.fields["Upgrade"] { fields.append("Upgrade", wanted) }
         return .success(
             Admitted(

@@ -48,6 +48,13 @@ package struct ProxyHead: Sendable {
         if hidesToken { fields.remove("Authorization") }
         fields.append("Via", request.version == .http10 ? viaHTTP10 : viaHTTP11)
         addAddresses(request, target.address, to: &fields)
+        return Self.relayed(request, path: target.path, fields)
+    }
+
+    /// Completes a head with the request's ID, query, length, and wish for another protocol.
+    static func relayed(_ request: Request, path: String, _ fields: consuming HeaderFields)
+        -> RelayedRequest
+    {
         if !fields.contains("X-Request-Id") { fields.append("X-Request-Id", request.id) }
         let upgrade = Self.upgrade(request)
         if let upgrade { fields.append("Upgrade", upgrade) }
@@ -60,7 +67,7 @@ package struct ProxyHead: Sendable {
             }
         return RelayedRequest(
             request.method,
-            request.rawQuery.map { "\(target.path)?\($0)" } ?? target.path,
+            request.rawQuery.map { "\(path)?\($0)" } ?? path,
             fields: fields,
             length: length,
             expectsContinue: request.expectsContinue,

@@ -24,11 +24,13 @@ package final class StreamLimit: Sendable {
 
     package static let standard: Int = 16_384
 
+    let budget: DescriptorBudget
     private let total: Int
     private let state: Mutex<State>
 
     package init(_ each: Int = standard, descriptors: Int = Descriptor.limit) {
         total = descriptors - descriptors / 4
+        budget = DescriptorBudget(of: max(64, descriptors))
         state = Mutex(State(each: each))
     }
 
@@ -40,10 +42,18 @@ package final class StreamLimit: Sendable {
     /// Returns the place of one more stream; `nil` at the limit.
     func admit(_ key: Key) -> StreamPlace? {
         let isAdmitted: Bool = state.withLock { $0.shares.take(key, of: total, atMost: $0.each) }
-        return isAdmitted ? StreamPlace(key, self) : nil
+        guard isAdmitted else { return nil }
+        if case .instances = key, !budget.take() {
+            state.withLock { $0.shares.release(key) }
+            return nil
+        }
+        return StreamPlace(key, self)
     }
 
-    fileprivate func release(_ key: Key) { state.withLock { $0.shares.release(key) } }
+    fileprivate func release(_ key: Key) {
+        if case .instances = key { budget.release() }
+        state.withLock { $0.shares.release(key) }
+    }
 }
 
 /// Counts against a `StreamLimit` until it is released.

@@ -113,6 +113,26 @@ package struct HeaderFields: Sendable {
         entries = entries.filter { !isUnwanted(string($0.name).lowercased()) }
     }
 
+    /// Removes the fields called by one of `names`, which are in lower case; a name that ends with
+    /// a hyphen stands for all that begin with it.
+    ///
+    /// An underscore counts as a hyphen, as it does for CGI and its successors (RFC 3875 §4.1.18).
+    package mutating func removeAll(like names: [StaticString]) {
+        let (storage, hyphen) = (storage, UInt8(ascii: "-"))
+        let isUnwanted: (Entry) -> Bool = { entry in
+            names.contains { name in
+                let text = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
+                let excess: Int = entry.name.count - text.count
+                guard excess == 0 || excess > 0 && text.last == hyphen else { return false }
+                return text.indices.allSatisfy { index in
+                    let byte: UInt8 = ASCII.lowercased(storage[entry.name.lowerBound + index])
+                    return text[index] == (byte == UInt8(ascii: "_") ? hyphen : byte)
+                }
+            }
+        }
+        if entries.contains(where: isUnwanted) { entries.removeAll(where: isUnwanted) }
+    }
+
     /// Replaces the values of the fields called by one of `names`, which are in lower case.
     ///
     /// Values are read and written as Latin-1, in which each byte is one `Character`. As UTF-8,

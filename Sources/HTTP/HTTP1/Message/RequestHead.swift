@@ -41,6 +41,9 @@ package final class RequestHead: Sendable {
         return target.path.isEmpty ? "/" : fields.string(target.path)
     }
 
+    /// See `HTTPLimits.allowsLooseTargets`.
+    package var hasLooseTarget: Bool { target.isLoose }
+
     /// The length of the head as it was sent; `nil` if `fields` differ from it.
     package var byteCount: Int? { target.authority == nil ? fields.storage.count : nil }
 
@@ -123,7 +126,11 @@ struct HeadParser: Equatable, Sendable {
                 guard isFirst else { throw .fieldsTooLarge(limit: limits.fieldBytes) }
                 throw .uriTooLong(limit: limits.requestLineBytes)
             case .line(let range) where isFirst:
-                line = try RequestLine(bytes, range)
+                let parsed: RequestLine = try RequestLine(bytes, range)
+                guard limits.allowsLooseTargets || !parsed.target.isLoose else {
+                    throw .badRequest(.target)
+                }
+                line = parsed
                 section.reserve()
             case .line(let range) where !range.isEmpty:
                 try facts.add(try section.add(range, bytes, limits), bytes)
@@ -212,6 +219,8 @@ struct RequestTarget: Equatable, Sendable {
     let authority: Range<Int>?
     /// Whether the target has the asterisk form.
     let isWholeServer: Bool
+    /// Whether the path or the query breaks the rules of RFC 3986.
+    private(set) var isLoose: Bool = false
 
     init(
         _ bytes: borrowing Span<UInt8>,
@@ -233,15 +242,17 @@ struct RequestTarget: Equatable, Sendable {
         var pathEnd = pathStart
         while pathEnd < range.upperBound, bytes[pathEnd] != UInt8(ascii: "?") { pathEnd += 1 }
         let path = pathStart..<pathEnd
-        try Self.check(bytes, path, ASCII.isPath)
+        var isLoose: Bool = try Self.isLoose(bytes, path, ASCII.isPath)
         var query: Range<Int>?
         if pathEnd < range.upperBound {
             query = pathEnd + 1..<range.upperBound
-            try Self.check(bytes, pathEnd + 1..<range.upperBound, ASCII.isQuery)
+            isLoose =
+                try Self.isLoose(bytes, pathEnd + 1..<range.upperBound, ASCII.isQuery) || isLoose
         }
         // For OPTIONS, the absolute form without path and query means the asterisk (§3.2.4).
         let isWhole = path.isEmpty && query == nil && method == .options
         self.init(path: path, query: query, authority: authority, whole: isWhole)
+        self.isLoose = isLoose
     }
 
     private init(path: Range<Int>, query: Range<Int>?, authority: Range<Int>?, whole: Bool) {
@@ -275,23 +286,31 @@ struct RequestTarget: Equatable, Sendable {
         return start..<end
     }
 
-    /// Throws unless every byte is allowed, and two hexadecimal digits follow each percent sign.
-    private static func check(
+    /// Whether a byte is not allowed, or a percent sign lacks its two hexadecimal digits.
+    ///
+    /// Throws for a fragment, and for a byte that is not visible ASCII.
+    private static func isLoose(
         _ bytes: borrowing Span<UInt8>,
         _ range: Range<Int>,
         _ isAllowed: (UInt8) -> Bool
-    ) throws(HTTPFault) {
+    ) throws(HTTPFault) -> Bool {
+        var isLoose: Bool = false
         var index = range.lowerBound
         while index < range.upperBound {
             let byte = bytes[index]
-            guard isAllowed(byte) else { throw .badRequest(.target) }
-            if byte == UInt8(ascii: "%") {
-                guard index + 2 < range.upperBound, ASCII.hexDigit(bytes[index + 1]) != nil,
-                    ASCII.hexDigit(bytes[index + 2]) != nil
-                else { throw .badRequest(.target) }
+            if !isAllowed(byte) {
+                guard byte > ASCII.space, byte < ASCII.delete, byte != UInt8(ascii: "#") else {
+                    throw .badRequest(.target)
+                }
+                isLoose = true
+            } else if byte == UInt8(ascii: "%"), !isLoose {
+                isLoose =
+                    index + 2 >= range.upperBound || ASCII.hexDigit(bytes[index + 1]) == nil
+                    || ASCII.hexDigit(bytes[index + 2]) == nil
             }
             index += 1
         }
+        return isLoose
     }
 }
 

@@ -90,6 +90,19 @@ package struct ServerStatistics: Equatable, Sendable {
     package var streams = 0
 
     package init() {}
+
+    /// Adds the numbers of another server.
+    package mutating func add(_ other: ServerStatistics) {
+        let numbers: [WritableKeyPath<Self, Int>] = [
+            \.connectionsOpen, \.connectionsAccepted, \.connectionsRefused,
+            \.connectionsRefusedForAddress, \.acceptFailures, \.handshakeFailures, \.requests,
+            \.timeouts, \.writeStalls, \.idleTimeouts, \.bodiesCutOff, \.pipelinesHeld, \.parked,
+            \.streams,
+        ]
+        for number in numbers { self[keyPath: number] += other[keyPath: number] }
+        responsesByClass = zip(responsesByClass, other.responsesByClass).map { $0 + $1 }
+        faults.merge(other.faults, uniquingKeysWith: +)
+    }
 }
 
 extension ServerStatistics {

@@ -39,6 +39,11 @@ final class RoutedRequest: Sendable {
         requestID = RequestIDGenerator.accepted(head.fields["X-Request-Id"])
         fieldChange = router.fieldChange(head.fields)
         let raw = head.path
+        if let sole = router.sole {
+            (route, step, group) = (sole.route, .pass(sole.handler), .open)
+            (path, parameters, query) = (raw, [:], Query())
+            return
+        }
         let match = router.route(head)
         // A proxied path need not be UTF-8, because only the application decodes it.
         let isStreamed = if case .pass = match.action { true } else { false }
@@ -49,6 +54,12 @@ final class RoutedRequest: Sendable {
         query = parsed ?? Query()
         parameters = match.parameters
         group = match.group
+        guard match.isRelayed || !head.hasLooseTarget else {
+            var refusal: Response = router.problem(ServerProblem(.badRequest(.target)))
+            refusal.fields.set("Connection", "close")
+            step = .respond(refusal)
+            return
+        }
         guard let decoded else {
             step = .respond(router.problem(.badRequest(Self.badPath)))
             return

@@ -11,6 +11,8 @@ package struct Router: Sendable {
     private var exact: [String: Route] = [:]
     private var patterns: [(pattern: PathPattern, route: Route)] = []
     private var byHost: (match: HostMatch, route: Route)?
+    /// See `onEverything`.
+    private(set) var sole: (route: Int, handler: StreamedHandler)?
 
     /// The patterns, by the numbers under which their requests are counted.
     private(set) var routeNames = ["unmatched", "malformed"]
@@ -90,6 +92,14 @@ package struct Router: Sendable {
         var route = Route(number: number(of: name))
         route.add(nil, group, .pass(handler))
         byHost = (match, route)
+    }
+
+    /// Gives all requests to one handler, and counts them under `name`.
+    ///
+    /// Their targets are not decoded. The handler refuses new requests itself, so `admission` is
+    /// asked only about open ones, with their percent-encoded path.
+    package mutating func onEverything(_ name: String, _ handler: @escaping StreamedHandler) {
+        sole = (number(of: name), handler)
     }
 
     private mutating func change(_ pattern: String, _ change: (inout Route) -> Void) {
@@ -186,6 +196,7 @@ struct Route: Sendable {
             route: number,
             group: offer.group,
             parameters: parameters,
+            isRelayed: offer.method == nil,
             action: offer.action
         )
     }
@@ -214,6 +225,8 @@ struct RouteMatch {
     var group: RouteGroup?
     /// The segments that matched the names of the pattern, percent-decoded.
     var parameters: [String: String] = [:]
+    /// Whether the handler takes all methods, as one does that passes requests on.
+    var isRelayed: Bool = false
     let action: Action
 }
 

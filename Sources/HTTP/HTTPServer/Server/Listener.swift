@@ -2,7 +2,7 @@
 
 import Determinism
 import Glibc
-import Reactor
+package import Reactor
 import Synchronization
 
 /// Accepts the connections of one `ServerLoop`.
@@ -214,15 +214,27 @@ struct UnixSocketFile: Sendable {
     }
 }
 
+/// Decides whether a client may open one more connection; any thread may ask.
+package protocol ConnectionQuota: Sendable {
+    /// Counts a connection of `peer`, or returns why there is no room for it.
+    func refusal(of peer: SocketAddress) -> ServerProblem?
+    /// Ends a connection that was counted.
+    func release(_ peer: SocketAddress)
+}
+
 /// The number of connections of each IP address, on all loops of a server together.
 ///
 /// Only addresses with a connection take memory.
-final class AddressCounts: Sendable {
+final class AddressCounts: ConnectionQuota {
     /// Most connections of one address; 0 is no limit, and counts nothing.
     let limit: Int
     private let counts = Mutex<[SocketAddress: Int]>([:])
 
     init(limit: Int) { self.limit = limit }
+
+    func refusal(of peer: SocketAddress) -> ServerProblem? {
+        admit(peer) ? nil : .tooManyConnections(limit: limit)
+    }
 
     /// Counts a connection of `peer`.
     ///

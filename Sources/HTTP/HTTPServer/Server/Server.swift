@@ -10,7 +10,7 @@ package import TLS
 ///
 /// It serves on its own threads; all members may be called from any thread.
 ///
-/// The gateway runs one for its API, and perhaps a second for the applications beside members.
+/// The gateway runs one for its API, and one for each further address.
 package final class Server: Sendable {
     /// The address with the actual port: `127.0.0.1:8946`, or `unix:/path`.
     package let boundAddress: String
@@ -151,11 +151,17 @@ package final class Server: Sendable {
         return statistics
     }
 
-    /// Collects the numbers of all loops, one after the other.
+    /// Collects the numbers of all loops, one after the other, and adds those of `others`.
     ///
     /// `completion` runs once on any thread, or never if a loop ends meanwhile.
-    package func measure(completion: @escaping @Sendable (ServerMeasurements) -> Void) {
-        measure(ServerMeasurements(), from: 0, completion)
+    package func measure(
+        with others: [Server] = [],
+        completion: @escaping @Sendable (ServerMeasurements) -> Void
+    ) {
+        guard let next = others.first else {
+            return measure(ServerMeasurements(), from: 0, completion)
+        }
+        next.measure(with: Array(others.dropFirst())) { self.measure($0, from: 0, completion) }
     }
 
     private func measure(
@@ -199,7 +205,7 @@ struct ServerContext: Sendable {
     let router: Router
     let logger: Logger
     let counters = ServerCounters()
-    let addresses: AddressCounts
+    let quota: any ConnectionQuota
     /// `nil` if the server speaks no TLS.
     let identity: CurrentIdentity?
 
@@ -207,7 +213,7 @@ struct ServerContext: Sendable {
         self.settings = settings
         identity = settings.identity.map { CurrentIdentity($0) }
         limits = SharedLimits(settings.limits)
-        addresses = AddressCounts(limit: settings.connectionsPerAddress)
+        quota = settings.quota ?? AddressCounts(limit: settings.connectionsPerAddress)
         self.router = router
         self.logger = logger
     }
@@ -236,6 +242,10 @@ package struct ServerSettings: Sendable {
     package var connections = 10_000
     /// Most open connections of one IP address, or 0 for no limit; further ones get 503.
     package var connectionsPerAddress = 0
+    /// A limit that this server shares with others, in place of `connectionsPerAddress`.
+    package var quota: (any ConnectionQuota)?
+    /// Refused connections of one thread that get a response at one time; further ones are closed.
+    package var turnedAway: Int = 256
     /// The longest deadline of a later or parked reply; longer ones are cut.
     package var longestReply: Duration = .seconds(120)
     /// Time between two heartbeats of idle streams.

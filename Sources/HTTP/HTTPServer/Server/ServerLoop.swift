@@ -49,8 +49,6 @@ final class ServerLoop {
     var closesAfterResponsesSince: Instant?
     var isEnding = false
 
-    /// Refused connections that get a response at one time; further ones are closed at once.
-    private static let turnedAwayLimit = 256
     /// Most bytes read from a socket in one turn.
     private static let readBytes = 64 * 1024
 
@@ -122,7 +120,7 @@ final class ServerLoop {
         counters.accepted.increment()
         let refusal = refusal(of: stream.peer)
         if refusal != nil {
-            guard turnedAway < Self.turnedAwayLimit else { return }
+            guard turnedAway < context.settings.turnedAway else { return }
         }
         let peer = stream.peer
         if case .unix = stream.peer {} else { stream.setNoDelay() }
@@ -140,7 +138,7 @@ final class ServerLoop {
             }
             session.begin(refusal)
         } catch {
-            if refusal == nil { context.addresses.release(peer) }
+            if refusal == nil { context.quota.release(peer) }
             acceptFailed(error)
         }
     }
@@ -164,15 +162,16 @@ final class ServerLoop {
 
     /// The reason to refuse a new connection; otherwise counts it for its address.
     private func refusal(of peer: SocketAddress) -> ServerProblem? {
-        if counters.connections.count >= connections {
+        let isFull: Bool = counters.connections.count >= connections
+        guard let refusal = isFull ? .overloaded : context.quota.refusal(of: peer) else {
+            return nil
+        }
+        if refusal == .overloaded {
             counters.count { $0.connectionsRefused += 1 }
-            return .overloaded
-        }
-        guard context.addresses.admit(peer) else {
+        } else {
             counters.count { $0.connectionsRefusedForAddress += 1 }
-            return .tooManyConnections(limit: context.addresses.limit)
         }
-        return nil
+        return refusal
     }
 
     /// Logs at most once a minute that the system cannot accept connections, mostly for lack of
@@ -190,7 +189,7 @@ final class ServerLoop {
             turnedAway -= 1
         } else {
             counters.connections.decrement()
-            context.addresses.release(session.address)
+            context.quota.release(session.address)
         }
         slowReaders.remove(session.id)
         crowd.shrink(to: sessions.count)

@@ -56,6 +56,11 @@ struct Configuration: Sendable {
     /// How long requests and calls may take that are open at SIGTERM.
     var shutdownTimeout: Duration = .seconds(5)
 
+    /// What visitors get; `preparePublic()` adds the listeners and the certificates.
+    var published: PublicSettings = PublicSettings()
+    var publicListeners: [PublicListenAddress] = []
+    var publicFiles: [ServerFiles] = []
+
     /// `nil` for a node that answers no DNS queries.
     var dnsAddress: AddressText?
     var dnsDomain: String = "pingd"
@@ -112,6 +117,7 @@ struct Configuration: Sendable {
             }
         }
         try prepareTLS()
+        try preparePublic()
         try checkCombinations()
     }
 
@@ -176,6 +182,7 @@ struct Configuration: Sendable {
             throw .configuration("observe was added or removed; that needs a restart of pingd")
         }
         try checkReloadOfTLS(from: former)
+        try checkReloadOfPublic(from: former)
         if let file = given.emptyFile, !gateway.allowed.isSubset(of: former.gateway.allowed) {
             throw .configuration(
                 "\(file) has become empty; to permit everything, write http-allow: [read, send, "
@@ -265,6 +272,13 @@ extension Configuration {
         settings.hasLanes = node.lanes
         (settings.envelope.label, settings.envelope.encrypts) = (node.label, node.verifyOutgoing)
         return settings
+    }
+
+    /// The addresses of all HTTP listeners.
+    var listeners: [(role: ListenerRole, address: HTTPAddress)] {
+        var all: [(role: ListenerRole, address: HTTPAddress)] = [(.api, http)]
+        if case .listener(let address)? = proxyAddress { all.append((.proxy, address)) }
+        return all + publicListeners.map { (.visitors, $0.address) }
     }
 
     var feedLimits: FeedLimits {

@@ -101,6 +101,7 @@ extension ConfigurationFile {
 
     private static func shape(of setting: Setting) -> String {
         if isAboutInstances(setting) { return "lines like \"NAME: VALUE\" or \"NAME/ID: VALUE\"" }
+        if setting.name == "publish" { return "lines like \"HOST: SERVICE\"" }
         if setting.name == "meta" { return "keys with a value each" }
         return setting.form == .list ? "one value or a list of values" : "one value"
     }
@@ -118,7 +119,8 @@ extension ConfigurationFile {
             let texts = items.compactMap(\.value)
             guard texts.count == items.count else { return nil }
             return texts.isEmpty && setting.permits ? [""] : texts
-        case .mapping(let pairs) where setting.name == "meta" || isAboutInstances(setting):
+        case .mapping(let pairs)
+        where ["meta", "publish"].contains(setting.name) || isAboutInstances(setting):
             let texts: [String?] = pairs.flatMap { key, value in
                 var values: [YAMLNode] = [value]
                 if case .sequence(let items) = value.content, setting.name != "meta" {

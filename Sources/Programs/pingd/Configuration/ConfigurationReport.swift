@@ -42,6 +42,8 @@ extension Configuration {
         case "http-tls-cert":
             guard let expiry = gateway.identity?.expiry else { return "\(origin)" }
             return "\(origin): valid until \(CertificateError.day(expiry))"
+        case "public-cert":
+            return "\(origin): " + Self.count(publicFiles.count, "certificate")
         case "keyring":
             return "\(origin): "
                 + (newKeyring == nil

@@ -106,7 +106,7 @@ extension Setting {
         IdentitySettings.settings, HTTPSettings.settings, TLSSettings.settings,
         HTTPLimitSettings.settings,
         ApplicationSettings.settings, ServiceSettingGroup.settings,
-        MessageSettings.settings, JournalSettings.settings,
+        PublicSettingGroup.settings, MessageSettings.settings, JournalSettings.settings,
         ClusterSettingGroup.settings, HistorySettings.settings, ProtocolSettings.settings,
         DNSSettings.settings, ObserveSettings.settings, TuningSettings.settings,
         LogSettings.settings,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
+import GatewayRequests
 import Glibc
 import Journal
 import Memberlist
@@ -31,16 +32,11 @@ enum StartCheck {
                 try checkGossip(bind)
             }
         }
-        if case .tcp(let address) = configuration.http, let node = RunningNode(on: address.port) {
-            remarks.append("\(node) has \(address) now.")
-        } else {
-            try ListenCheck.check(configuration.http)
-        }
-        if case .listener(let listener)? = configuration.proxyAddress {
+        for (role, listener) in configuration.listeners {
             if case .tcp(let address) = listener, let node = RunningNode(on: address.port) {
                 remarks.append("\(node) has \(address) now.")
             } else {
-                try ListenCheck.check(listener, ofProxy: true)
+                try ListenCheck.check(listener, of: role)
             }
         }
         if let address = configuration.dnsAddress, let node = RunningNode(on: address.port) {

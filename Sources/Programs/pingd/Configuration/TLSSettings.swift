@@ -37,7 +37,7 @@ extension CertificateFile {
     /// Room for all authorities that a system trusts.
     private static let limitBytes = 1 << 20
 
-    fileprivate static func read(path: String) throws(SettingError) -> CertificateFile {
+    static func read(path: String) throws(SettingError) -> CertificateFile {
         do {
             let file = try InputFile.readWithAccess(path, limitBytes: limitBytes)
             return CertificateFile(
@@ -84,7 +84,7 @@ struct TLSFiles {
 }
 
 extension Configuration {
-    private static var now: Int64 { WallClock.microseconds / 1_000_000 }
+    static var now: Int64 { WallClock.microseconds / 1_000_000 }
 
     /// Checks the files of TLS, and makes of them what the gateway and the proxy use.
     mutating func prepareTLS() throws(StartFailure) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Gateway
+import GatewayTraffic
 import Logging
 import Reactor
 import TLS
@@ -13,18 +14,30 @@ extension Daemon {
     /// Warns once a day of a certificate whose renewal is overdue.
     func watchCertificate(of gateway: Gateway) -> Task<Void, Never> {
         Task {
-            while !Task.isCancelled, gateway.identity != nil {
+            while !Task.isCancelled, gateway.identity ?? gateway.published?.identity != nil {
                 let hasWarned: Bool = warnOfCertificate(of: gateway)
                 try? await Task.sleep(for: hasWarned ? .seconds(86_400) : Self.certificateInterval)
             }
         }
     }
 
-    /// Warns if the renewal of the certificate is overdue, and returns whether it is.
+    /// Warns if the renewal of a certificate is overdue, and returns whether one is.
     @discardableResult
     func warnOfCertificate(of gateway: Gateway) -> Bool {
         let now = WallClock.microseconds / 1_000_000
-        guard let identity = gateway.identity, identity.renewal <= now else { return false }
+        let due: [ServerIdentity] =
+            gateway.published?.certificates.all.filter { $0.renewal <= now } ?? []
+        for identity in due {
+            let metadata: Logger.Metadata = [
+                "file": "\(identity.path)", "on": "\(CertificateError.day(identity.expiry))",
+            ]
+            if identity.expiry > now {
+                logger.warning("a public TLS certificate expires soon", metadata: metadata)
+            } else {
+                logger.warning("a public TLS certificate has expired", metadata: metadata)
+            }
+        }
+        guard let identity = gateway.identity, identity.renewal <= now else { return !due.isEmpty }
         let metadata: Logger.Metadata = ["on": "\(CertificateError.day(identity.expiry))"]
         if identity.expiry > now {
             logger.warning("the TLS certificate of the HTTP API expires soon", metadata: metadata)

@@ -88,8 +88,11 @@ extension Daemon {
             ]
         )
         logger.logLevel = next.logLevel
-        if applied.contains(where: { $0.name == "http-tls-cert" }) {
+        if applied.contains(where: { ["http-tls-cert", "public-cert"].contains($0.name) }) {
             warnOfCertificate(of: gateway)
+        }
+        if applied.contains(where: { ["publish", "public-cert"].contains($0.name) }) {
+            warnOfPublicFiles(in: next)
         }
     }
 
@@ -150,7 +153,7 @@ extension Daemon {
         settings.listen = current.gatewaySettings.listen
         settings.proxyPlace = current.gatewaySettings.proxyPlace
         do {
-            try gateway.update(settings)
+            try gateway.update(settings, publishing: next.published(runningAs: current))
         } catch {
             throw StartFailure(error)
         }

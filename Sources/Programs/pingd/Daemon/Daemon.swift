@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Gateway
+import GatewayRequests
 import GatewayTraffic
 import Glibc
 import Journal
@@ -68,9 +69,8 @@ struct Daemon: Sendable {
             throw StartFailure(error)
         }
         try await awaitingAddress { () throws(StartFailure) in
-            try ListenCheck.check(configuration.http)
-            if case .listener(let address)? = configuration.proxyAddress {
-                try ListenCheck.check(address, ofProxy: true)
+            for (role, address) in configuration.listeners {
+                try ListenCheck.check(address, of: role)
             }
         }
         warnOfOversights()
@@ -122,7 +122,9 @@ struct Daemon: Sendable {
     /// Starts the listeners, and the checks of the node's services.
     private func startGateway(_ core: GatewayCore) throws(StartFailure) -> Gateway {
         let gateway: Gateway
-        do { gateway = try Gateway.start(core) } catch { throw StartFailure(error) }
+        do { gateway = try Gateway.start(core, publishing: configuration.published) } catch {
+            throw StartFailure(error)
+        }
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
             return gateway
         }
@@ -160,12 +162,9 @@ struct Daemon: Sendable {
                 metadata: ["name": "\(variable.name)", "meant": "\(variable.meant)"]
             )
         }
-        var unused = configuration.sockets.all
-        if case .passed(let socket) = configuration.http { unused.removeAll { $0 == socket } }
-        if case .listener(.passed(let socket))? = configuration.proxyAddress {
-            unused.removeAll { $0 == socket }
-        }
-        for socket in unused {
+        warnOfPublicFiles(in: configuration)
+        for socket in configuration.sockets.all
+        where !configuration.listeners.contains(where: { $0.address == .passed(socket) }) {
             logger.warning(
                 "no setting uses a socket that systemd passed",
                 metadata: ["name": "\(socket.name)", "descriptor": "\(socket.number)"]
@@ -212,7 +211,7 @@ struct Daemon: Sendable {
                 status: { status(of: node) },
                 isAlive: { await node.report() != nil }
             )
-            + [watchCertificate(of: gateway)]
+            + [watchCertificate(of: gateway), watchExposure(of: gateway)]
         let discovery = discover(for: node)
         defer {
             discovery?.cancel()
@@ -256,13 +255,14 @@ struct Daemon: Sendable {
         }
     }
 
-    /// Drains the services, finishes the calls, leaves the cluster, and closes the API.
+    /// Dismisses the visitors, drains the services, finishes the calls, leaves, and closes the API.
     ///
     /// Members of the first release cut calls off when they hear that this node has left.
     private func stop(_ node: Node, _ gateway: Gateway, grace: Duration) async {
-        let end = ContinuousClock.now + grace
         supervisor.stopping("leaving the cluster")
-        supervisor.extendTimeout(by: grace + Self.leaveTimeout * 3)
+        supervisor.extendTimeout(by: gateway.visitorDelay + grace + Self.leaveTimeout * 3)
+        await gateway.dismissVisitors(grace: grace)
+        let end = ContinuousClock.now + grace
         gateway.announceEnd()
         await gateway.drainServices()
         await gateway.finishEvents()

@@ -74,13 +74,15 @@ extension StartFailure {
                 " (--http)"
             case .ofProxy(.openBindWithoutToken): ""
             case .ofProxy: " (--proxy-listen)"
+            case .ofPublic: " (--public-listen)"
             }
         self.init(
             sentence: "\(error)\(flag)",
             exitStatus: error.isUsersConfiguration ? .configuration : .system
         )
         switch error {
-        case .addressNotAvailable, .ofProxy(.addressNotAvailable): lacksAddress = true
+        case .addressNotAvailable, .ofProxy(.addressNotAvailable), .ofPublic(.addressNotAvailable):
+            lacksAddress = true
         default: break
         }
     }

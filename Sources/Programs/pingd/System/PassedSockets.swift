@@ -68,9 +68,7 @@ struct PassedSockets: Equatable, Sendable {
 /// after the cluster had seen the node join.
 enum ListenCheck {
     /// Throws if the address is taken, or if this user may not have it.
-    ///
-    /// With `ofProxy`, the address is that of `--proxy-listen`.
-    static func check(_ address: HTTPAddress, ofProxy: Bool = false) throws(StartFailure) {
+    static func check(_ address: HTTPAddress, of role: ListenerRole = .api) throws(StartFailure) {
         let error: GatewayStartError
         switch address {
         case .passed: return
@@ -85,14 +83,12 @@ enum ListenCheck {
             }
         case .unix(let path):
             guard let code = failureOfFolder(path) else { return }
-            let (listener, flag) =
-                ofProxy ? ("proxy", "--proxy-listen") : ("HTTP API", "--http")
             throw .configuration(
-                "the \(listener) cannot listen on unix:\(path): \(SystemText.of(code)); use "
-                    + "another path (\(flag))"
+                "the \(role.name) cannot listen on unix:\(path): \(SystemText.of(code)); use "
+                    + "another path (\(role.flag))"
             )
         }
-        throw StartFailure(ofProxy ? .ofProxy(error) : error)
+        throw StartFailure(role.own(error))
     }
 
     /// The error of binding a socket to the address; `nil` if that works.

@@ -98,6 +98,18 @@ copenssl_loaded copenssl_identify(copenssl_context context, copenssl_text certif
                                   copenssl_text key);
 void copenssl_context_free(copenssl_context context);
 
+/// A connection whose server has to choose its certificates now.
+struct ssl_st;
+/// Makes a server without a certificate. In each handshake `choose` gets `owner`, calls
+/// `copenssl_show`, and returns 1, or 0 to refuse the client.
+copenssl_loaded copenssl_choosing_server(int (*choose)(struct ssl_st *, void *), void *owner);
+/// The host that the client has asked for (RFC 6066 §3); NULL if it has named none.
+const char *_Nullable copenssl_wanted_host(struct ssl_st *connection);
+/// Offers the certificate of `source`, in place of an earlier one with the same kind of key.
+int copenssl_show(struct ssl_st *connection, copenssl_context source);
+/// Calls `take` with each DNS name of a server's certificate.
+void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *), void *list);
+
 /// Tells when a certificate that a server shows is valid, in seconds since 1970. The server's own
 /// has the index 0, and its intermediate ones follow. Returns 0 behind the last.
 int copenssl_validity(copenssl_context context, int index, int64_t *from, int64_t *until);

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayRequests
+import GatewayTraffic
+import HTTP1
+import HTTPServer
+import Logging
+import Reactor
+import TLS
+
+/// One HTTP listener of a gateway.
+///
+/// All are made and reloaded here, so that none can lack metrics, limits or a new certificate.
+struct GatewayListener: Sendable {
+    let role: ListenerRole
+    let server: Server
+
+    var address: String { server.boundAddress }
+
+    /// Listens, with TLS if the role has a certificate and `isPlain` is not set.
+    init(
+        _ role: ListenerRole,
+        on listen: GatewaySettings.Listen,
+        isPlain: Bool = false,
+        _ routes: Router,
+        _ core: GatewayCore
+    ) throws(GatewayStartError) {
+        self.role = role
+        var settings: ServerSettings = Self.settings(of: role, core.settings, core.node?.sites)
+        settings.address =
+            switch listen {
+            case .tcp(let host, let port): .tcp(host: host, port: port)
+            case .unix(let path): .unix(path: path)
+            case .passed(let number): .passed(number)
+            }
+        if isPlain { settings.identity = nil }
+        do {
+            server = try Server.start(settings, router: routes, logger: core.logger)
+        } catch {
+            throw role.own(GatewayStartError(error))
+        }
+        core.server.add(server)
+        if role == .api { core.start(on: server) }
+        let name: String = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
+        core.logger.info("\(name) is listening", metadata: ["address": "\(address)"])
+    }
+
+    /// Applies new limits and certificates, and ends what the routes no longer admit.
+    func update(_ gateway: GatewaySettings, _ sites: PublicRoute?) {
+        let settings: ServerSettings = Self.settings(of: role, gateway, sites)
+        server.update(settings.limits, connections: settings.connections)
+        if let identity = settings.identity { server.replaceIdentity(with: identity) }
+        server.readmit()
+    }
+
+    /// All settings but the address.
+    private static func settings(
+        of role: ListenerRole,
+        _ gateway: GatewaySettings,
+        _ sites: PublicRoute?
+    ) -> ServerSettings {
+        var settings: ServerSettings = ServerSettings(address: .passed(-1))
+        settings.threads = gateway.threads
+        settings.longestReply = GatewaySettings.longestWait
+        guard role == .visitors, let sites else {
+            settings.identity = gateway.identity
+            gateway.limits.apply(to: &settings)
+            return settings
+        }
+        (settings.identity, settings.quota) = (sites.settings.identity, sites.quota)
+        sites.settings.limits.apply(to: &settings)
+        // A refused visitor holds a descriptor too, until it has its 503.
+        let loops: Int = max(1, gateway.threads * sites.settings.listeners.count)
+        settings.turnedAway = min(settings.turnedAway, max(1, Descriptor.limit / 64 / loops))
+        return settings
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Dispatch
+import Glibc
+import HTTP1
+import HTTPServer
+import Synchronization
+
+/// Serves the files with which an ACME client proves that it controls a host (RFC 8555 §8.3).
+final class ChallengeFiles: Sendable {
+    private static let folder: String = "/.well-known/acme-challenge/"
+    /// Bytes of a file; a real one has about 90.
+    private static let fileBytes: Int = 1_024
+    /// Requests that may wait for the disk; further ones get 503.
+    private static let waitingLimit: Int = 64
+
+    /// A slow disk must not hold up an HTTP thread.
+    private let reader: DispatchQueue = DispatchQueue(label: "pingd.challenges")
+    private let waiting: Atomic<Int> = Atomic(0)
+
+    /// Whether the path ends in a token, whose characters cannot lead to another directory.
+    static func isChallenge(_ path: String) -> Bool {
+        guard path.utf8.starts(with: folder.utf8) else { return false }
+        let token: Substring.UTF8View = path[...].utf8.dropFirst(folder.utf8.count)
+        return (1...255).contains(token.count)
+            && token.allSatisfy { byte in
+                switch Unicode.Scalar(byte) {
+                case "a"..."z", "A"..."Z", "0"..."9", "-", "_": true
+                default: false
+                }
+            }
+    }
+
+    func serve(_ file: String, to client: StreamedExchange, otherwise missing: Response)
+        -> StreamedReply
+    {
+        guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit else {
+            waiting.subtract(1, ordering: .relaxed)
+            return .now(.bare(.serviceUnavailable))
+        }
+        reader.async {
+            let found: Response? = Self.content(of: file).map {
+                Response(fields: ["Content-Type": "text/plain"], body: $0)
+            }
+            self.waiting.subtract(1, ordering: .relaxed)
+            client.perform(.respond(found ?? missing))
+        }
+        return .open(timeout: .seconds(10)) { event in
+            if event == .overdue { client.perform(.respond(.bare(.serviceUnavailable))) }
+        }
+    }
+
+    private static func content(of path: String) -> [UInt8]? {
+        // A link could lead to a private key.
+        let file: Int32 = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        var bytes: [UInt8] = Array(repeating: 0, count: fileBytes + 1)
+        let count: Int = read(file, &bytes, fileBytes + 1)
+        return (1...fileBytes).contains(count) ? Array(bytes[..<count]) : nil
+    }
+}

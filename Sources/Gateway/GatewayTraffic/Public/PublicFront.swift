@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import Reactor
+import TextForms
+
+/// Shows an application to a visitor, who must learn nothing about the cluster.
+struct PublicFront: RelayFront {
+    /// The name of all public listeners in `Via` (RFC 9110 §7.6.3).
+    private static let pseudonym: String = "pingd-public"
+    /// How many public listeners a request may pass; one site may hand a request to another.
+    private static let passes: Int = 4
+    /// How many entries of `X-Forwarded-For` are searched for the visitor.
+    private static let proxyLimit: Int = 16
+
+    private static let replaced: [StaticString] = ["host", "expect", "http2-settings"]
+    /// Fields that are taken from no client as they are.
+    ///
+    /// With `X-Forwarded-Prefix`, the instance's node would rewrite addresses. CGI would make the
+    /// variable `HTTP_PROXY` of `Proxy`.
+    private static let ofNobody: [StaticString] = [
+        "pingd-", "proxy", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto",
+        "x-forwarded-prefix", "x-original-url", "x-rewrite-url",
+    ]
+    /// The same, and all that applications take for the word of a proxy.
+    private static let ofNoVisitor: [StaticString] = [
+        "pingd-", "proxy", "x-forwarded-", "forwarded", "x-real-ip", "client-ip", "x-client-ip",
+        "true-client-ip", "x-original-url", "x-rewrite-url",
+    ]
+    /// Fields of a response that can name members, or ports of the application.
+    private static let hidden: [StaticString] = ["pingd-", "via", "alt-svc"]
+
+    let forwardedClient: String?
+    private let isFromProxy: Bool
+    /// Whether the visitor uses TLS, with this node or with a trusted proxy.
+    let isSecure: Bool
+
+    init(_ request: Request, trusting proxies: TrustedProxies) {
+        isFromProxy = proxies.contains(request.client)
+        forwardedClient = isFromProxy ? Self.visitor(in: request.fields, behind: proxies) : nil
+        let scheme: String? = isFromProxy ? request.fields["X-Forwarded-Proto"] : nil
+        let first: String? = scheme?.part(before: ",").withoutOuterSpace.lowercased()
+        // Traefik writes `wss` for a WebSocket.
+        isSecure = first ?? request.scheme == "https" || first == "wss"
+    }
+
+    /// The last address that is not a trusted proxy's; the visitor may have made up those before.
+    static func visitor(in fields: HeaderFields, behind proxies: TrustedProxies) -> String? {
+        let entries: [String] = fields.values(of: "X-Forwarded-For").flatMap {
+            $0.parts(separatedBy: ",")
+        }
+        var visitor: SocketAddress?
+        for entry in entries.reversed().prefix(proxyLimit) {
+            let host: Substring = HostPort(typed: entry.withoutOuterSpace[...]).host.trimmed {
+                $0 == "[" || $0 == "]"
+            }
+            guard let address = SocketAddress(literal: String(host), port: 0) else { break }
+            visitor = address
+            guard proxies.contains(address) else { break }
+        }
+        return visitor?.unmapped.host
+    }
+
+    func head(of request: Request) throws(Problem) -> RelayedRequest {
+        guard !Self.isInLoop(request.fields) else { throw .proxyLoop }
+        var fields: HeaderFields = request.fields.forwardable(except: Self.replaced)
+        fields.removeAll(like: isFromProxy ? Self.ofNobody : Self.ofNoVisitor)
+        fields.reserve(320)
+        // Added anew, because `Connection: Host` would remove it.
+        let host: String = request.fields["Host"] ?? ""
+        fields.append("Host", host)
+        fields.append("Via", request.version == .http10 ? "1.0 pingd-public" : "1.1 pingd-public")
+        var clients: String =
+            if case .unix = request.client { "" } else { request.client.unmapped.host }
+        if isFromProxy {
+            clients = (request.fields.values(of: "X-Forwarded-For") + [clients]).filter {
+                !$0.isEmpty
+            }.joined(separator: ", ")
+        }
+        if !clients.isEmpty { fields.append("X-Forwarded-For", clients) }
+        fields.append(
+            "X-Forwarded-Host",
+            isFromProxy ? request.fields["X-Forwarded-Host"] ?? host : host
+        )
+        fields.append("X-Forwarded-Proto", isSecure ? "https" : "http")
+        return ProxyHead.relayed(request, path: request.path, fields)
+    }
+
+    private static func isInLoop(_ fields: HeaderFields) -> Bool {
+        fields.contains("Via")
+            && fields.values(of: "Via").flatMap { $0.parts(separatedBy: ",") }
+                .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
+    }
+
+    /// A visitor cannot choose the instance.
+    func key(of request: Request) -> String? { nil }
+
+    func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    {
+        var fields: HeaderFields = head.fields
+        fields.removeAll(like: Self.hidden)
+        return Response(head.status, fields: fields)
+    }
+
+    /// A missing or busy service is no fault of the visitor, and a 404 would have search engines
+    /// forget the page.
+    func response(for problem: Problem) -> Response {
+        switch problem.body.status {
+        case 404, 409, 429: .bare(.serviceUnavailable)
+        case let status: .bare(HTTPStatus(UInt16(clamping: status)))
+        }
+    }
+}
+
+extension Response {
+    /// A response that says no more than its status.
+    static func bare(_ status: HTTPStatus) -> Response {
+        var fields: HeaderFields = ["Content-Type": "text/plain; charset=utf-8"]
+        if status == .serviceUnavailable { fields.append("Retry-After", "1") }
+        return Response(
+            status,
+            fields: fields,
+            body: Array("\(status.code) \(status.reason)\n".utf8)
+        )
+    }
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayCluster
+import GatewayRequests
+import HTTP1
+package import HTTPServer
+import ServiceRouting
+import Synchronization
+import TLS
+import TextForms
+
+/// All that the public listeners serve: the published services, the redirect to TLS, the challenges
+/// of ACME, and the readiness path.
+package final class PublicRoute: Sendable {
+    /// A class, so that a request takes one reference under the lock.
+    private final class Rules: Sendable {
+        let settings: PublicSettings
+        let sites: SiteTable
+
+        init(_ settings: PublicSettings) {
+            (self.settings, sites) = (settings, SiteTable(settings.publications))
+        }
+    }
+
+    private let relay: RequestRelay
+    private let monitor: RequestMonitor
+    private let visitors: VisitorQuota
+    private let challenges: ChallengeFiles = ChallengeFiles()
+    private let rules: Mutex<Rules> = Mutex(Rules(PublicSettings()))
+    /// When the listeners may close; `nil` until the node begins to stop.
+    private let closing: Mutex<ContinuousClock.Instant?> = Mutex(nil)
+
+    package init(relay: RequestRelay, monitor: RequestMonitor, streams: StreamLimit) {
+        (self.relay, self.monitor, visitors) = (relay, monitor, VisitorQuota(streams.budget))
+    }
+
+    package var quota: any ConnectionQuota { visitors }
+    package var settings: PublicSettings { rules.withLock { $0 }.settings }
+
+    package func adopt(_ settings: PublicSettings) {
+        let next: Rules = Rules(settings)
+        rules.withLock { $0 = next }
+        visitors.adopt(settings)
+    }
+
+    /// How long `withdraw` takes at most.
+    package var delay: Duration { settings.readyPath == nil ? .zero : settings.shutdownDelay }
+
+    /// Fails the readiness path, and returns when a balancer has had the time to notice.
+    package func withdraw(within limit: Duration? = nil) async {
+        let wanted: ContinuousClock.Instant = .now + min(delay, limit ?? delay)
+        let end: ContinuousClock.Instant = closing.withLock { end in
+            end = end ?? wanted
+            return end ?? wanted
+        }
+        if end > .now { try? await Task.sleep(until: end) }
+    }
+
+    /// The routes of one listener; `redirect` is for one without TLS beside one with it.
+    package func router(redirect: SecureRedirect?) -> Router {
+        var router: Router = Router()
+        router.problem = { .bare($0.status) }
+        router.onEverything("public") { self.serve($0, $1, redirect) }
+        // A reload ends the open requests to what is no longer published.
+        router.admission = { head in
+            let site = self.rules.withLock { $0 }.sites.site(at: head.fields["Host"] ?? "")?.site
+            if case .service? = site?.match(head.path) { return nil }
+            return ChallengeFiles.isChallenge(head.path) ? nil : .bare(.notFound)
+        }
+        return router
+    }
+
+    private func serve(_ request: Request, _ client: StreamedExchange, _ redirect: SecureRedirect?)
+        -> StreamedReply
+    {
+        let rules: Rules = rules.withLock { $0 }
+        let path: String = request.path
+        if path == rules.settings.readyPath {
+            let isReady: Bool = closing.withLock { $0 == nil } && relay.access.roster.isReady
+            return .now(.bare(isReady ? .ok : .serviceUnavailable))
+        }
+        let found = rules.sites.site(at: request.fields["Host"] ?? "")
+        let isChallenge: Bool = ChallengeFiles.isChallenge(path)
+        if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
+        let front: PublicFront = PublicFront(request, trusting: rules.settings.proxies)
+        switch found?.site.match(path) {
+        case .nothing, nil: return answer(request, front, .bare(.notFound), error: "not-found")
+        case .ambiguous: return answer(request, front, .bare(.badRequest), error: "bad-request")
+        case .service(let service):
+            if let redirect, !front.isSecure, !isChallenge, let host = found?.host,
+                rules.settings.certificates.cover(host)
+            {
+                return answer(request, front, redirect.response(to: request, at: host), error: nil)
+            }
+            return relay.relay(request, client, front: front, to: .service(service))
+        }
+    }
+
+    /// Responds in place of an application, with a line in the access log.
+    private func answer(
+        _ request: Request,
+        _ front: PublicFront,
+        _ response: Response,
+        error: String?
+    ) -> StreamedReply {
+        var record: RequestRecord = RequestRecord(.request(request))
+        record.forwardedClient = front.forwardedClient
+        (record.status, record.error) = (Int(response.status.code), error)
+        monitor.note(record)
+        return .now(response)
+    }
+
+    /// Answers for any host, so that a site can have its certificate before it is published.
+    ///
+    /// - Returns: `nil` if challenges are left to the applications.
+    private func challenge(
+        _ request: Request,
+        _ client: StreamedExchange,
+        _ settings: PublicSettings
+    ) -> StreamedReply? {
+        var missing: Response = .bare(.notFound)
+        // The query keeps two gateways from sending a client back and forth.
+        if let peer = settings.challengePeer, request.rawQuery == nil {
+            missing = Response(HTTPStatus(302), fields: ["Location": "\(peer)\(request.path)?last"])
+        }
+        guard let root = settings.challengeRoot else {
+            return settings.challengePeer == nil ? nil : .now(missing)
+        }
+        return challenges.serve(root + request.path, to: client, otherwise: missing)
+    }
+}
+
+/// Leads visitors from a listener without TLS to one with it.
+package struct SecureRedirect: Sendable {
+    private let plainPort: String?
+    private let securePort: String
+
+    /// Takes the addresses of both listeners.
+    package init(from plain: String, to secure: String) {
+        plainPort = HostPort(authority: plain).port
+        securePort = secure.hasPrefix("unix:") ? "443" : HostPort(authority: secure).port ?? "443"
+    }
+
+    func response(to request: Request, at host: String) -> Response {
+        // A visitor who asked for port 80 and arrived at another came through a mapping of ports.
+        let asked: String = HostPort(authority: request.fields["Host"] ?? "").port ?? "80"
+        let isUsual: Bool = securePort == "443" || asked == "80" && plainPort != "80"
+        let query: String = request.rawQuery.map { "?" + $0 } ?? ""
+        let url: String = "https://\(host)\(isUsual ? "" : ":" + securePort)\(request.path)\(query)"
+        // All clients know 301, but only 308 keeps another method and its body.
+        let reads: Bool = request.method == .get || request.method == .head
+        return Response(HTTPStatus(reads ? 301 : 308), fields: ["Location": url])
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayRequests
+import MemberAddresses
+import Reactor
+package import TLS
+package import Wire
+
+/// What the public listeners serve, and to how many.
+package struct PublicSettings: Sendable {
+    package struct Listener: Equatable, Sendable {
+        package let address: GatewaySettings.Listen
+        package let isSecure: Bool
+
+        package init(_ address: GatewaySettings.Listen, isSecure: Bool) {
+            (self.address, self.isSecure) = (address, isSecure)
+        }
+    }
+
+    package var listeners: [Listener] = []
+    package var publications: [Publication] = []
+    package var certificates: HostCertificates = HostCertificates()
+    /// Chooses among `certificates`; `nil` if no listener speaks TLS.
+    package var identity: ServerIdentity?
+    /// The directory below which an ACME client writes its challenges.
+    package var challengeRoot: String?
+    /// The origin that has the challenges which this node lacks.
+    package var challengePeer: WebOrigin?
+    package var proxies: TrustedProxies = TrustedProxies()
+    /// The path at which a balancer asks whether to send visitors here.
+    package var readyPath: String?
+    /// How long `readyPath` fails before the listeners close.
+    package var shutdownDelay: Duration = .seconds(10)
+    /// Open connections of all public listeners together.
+    package var connections: Int = 30_000
+    /// Open connections of one address on the internet; 0 for any number.
+    package var connectionsPerAddress: Int = 1_000
+    /// Longer than the 60 s of most balancers, whose request would otherwise meet the close.
+    package var idleTimeout: Duration = .seconds(75)
+
+    package init() {}
+
+    /// Wider than the API's limits: visitors have large cookies and bad connections.
+    package var limits: GatewayLimits {
+        var limits: GatewayLimits = GatewayLimits()
+        (limits.connections, limits.idleTimeout) = (connections, idleTimeout)
+        (limits.requestLineBytes, limits.headerBytes, limits.fields) = (16 * 1024, 64 * 1024, 200)
+        (limits.bodyProgressTimeout, limits.writeTimeout) = (.seconds(60), .seconds(60))
+        return limits
+    }
+}
+
+/// The clients whose forwarding headers count.
+package struct TrustedProxies: Equatable, Sendable {
+    package var networks: [NetworkPrefix] = []
+    /// Whether all clients of a unix socket are among them.
+    package var includesUnix: Bool = false
+
+    package init() {}
+
+    func contains(_ address: SocketAddress) -> Bool {
+        if case .unix = address { return includesUnix }
+        return networks.contains { $0.contains(Endpoint(address).address) }
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import COpenSSL
+import Reactor
+
+/// The certificates of a server with several hosts, by the names that they carry (RFC 6066 §3).
+package final class HostCertificates: Sendable {
+    package let all: [ServerIdentity]
+    /// By names like `example.com` and `*.example.com`; the one that lasts longest comes last.
+    private let byName: [String: [ServerIdentity]]
+
+    package init(_ all: [ServerIdentity] = []) {
+        self.all = all
+        var byName: [String: [ServerIdentity]] = [:]
+        for identity in all.sorted(by: { $0.expiry < $1.expiry }) {
+            for name in Self.names(of: identity) { byName[name, default: []].append(identity) }
+        }
+        self.byName = byName
+    }
+
+    /// Whether a certificate names `host`, which is in lower case.
+    package func cover(_ host: String) -> Bool { byName[host] != nil || !wildcards(host).isEmpty }
+
+    private func wildcards(_ host: String) -> [ServerIdentity] {
+        host.utf8.firstIndex(of: UInt8(ascii: ".")).flatMap { byName["*" + host[$0...]] } ?? []
+    }
+
+    /// The certificates among which OpenSSL chooses by the kind of key, such as RSA or ECDSA.
+    ///
+    /// A client that names no known host gets the first, because a balancer's check names none.
+    func offered(for host: String, at now: Int64) -> [ServerIdentity] {
+        let (exact, wide) = (byName[host] ?? [], wildcards(host))
+        let choices: [[ServerIdentity]] = [
+            exact.filter { now < $0.expiry }, wide.filter { now < $0.expiry }, exact, wide,
+        ]
+        return choices.first { !$0.isEmpty } ?? Array(all.prefix(1))
+    }
+
+    /// The context does not keep this object; the stream of each handshake has to.
+    func makeContext() -> copenssl_context {
+        copenssl_choosing_server(
+            { connection, owner in
+                let certificates = Unmanaged<HostCertificates>.fromOpaque(owner)
+                return certificates.takeUnretainedValue().show(on: connection) ? 1 : 0
+            },
+            Unmanaged.passUnretained(self).toOpaque()
+        ).context
+    }
+
+    private func show(on connection: OpaquePointer) -> Bool {
+        var host: String = copenssl_wanted_host(connection).map { String(cString: $0) } ?? ""
+        if host.hasSuffix(".") { host.removeLast() }
+        return offered(for: host.lowercased(), at: WallClock.microseconds / 1_000_000)
+            .count { copenssl_show(connection, $0.context) == 1 } > 0
+    }
+
+    private static func names(of identity: ServerIdentity) -> [String] {
+        var names: [String] = []
+        withUnsafeMutablePointer(to: &names) { list in
+            copenssl_hosts(
+                identity.context,
+                { text, list in
+                    let bytes = UnsafeRawBufferPointer(start: text.bytes, count: text.count)
+                    list.assumingMemoryBound(to: [String].self).pointee
+                        .append(String(decoding: bytes, as: UTF8.self).lowercased())
+                },
+                list
+            )
+        }
+        return names
+    }
+}

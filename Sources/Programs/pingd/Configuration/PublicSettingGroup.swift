@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayRequests
+import GatewayTraffic
+import MemberAddresses
+import Memberlist
+import ServiceRouting
+import TLS
+import TextForms
+import Wire
+
+/// The listeners for visitors, and the services that they get.
+enum PublicSettingGroup: SettingGroup {
+    static let settings: [Setting] = [
+        Setting("public-listen", \.publicListeners, listeners)
+            .help(
+                "Serve what --publish lists to everybody, without tokens: ADDR:PORT, or "
+                    + "https://ADDR:PORT for TLS; repeatable. :80 means all IPv4 addresses, "
+                    + "and [::]:80 all addresses."
+            ),
+        Setting("publish", \.published.publications, .list("host=service", publications)).reloadable
+            .help(
+                "Lead a host, or a path of it, to a service: example.com=web, "
+                    + "example.com/api=api or *.example.com=web; repeatable."
+            ),
+        Setting("public-cert", \.publicFiles, .list("path", PublicCertificates.read)).reloadable
+            .help(
+                "A PEM file with a certificate and its key, a directory with fullchain.pem and "
+                    + "privkey.pem, or a directory of those; repeatable. HTTP is redirected to "
+                    + "HTTPS for the hosts that they name."
+            ),
+        Setting(
+            "public-acme-webroot",
+            \.published.challengeRoot,
+            .optional(.value("path", directory))
+        ).reloadable
+            .help("Serve the challenges that certbot --webroot writes below this directory."),
+        Setting("public-acme-peer", \.published.challengePeer, .optional(.value("url", origin)))
+            .reloadable
+            .help("Send other challenges to this gateway, like http://gw2.example.com."),
+        Setting("public-trusted-proxy", \.published.proxies, .list("cidr", proxies)).reloadable
+            .help(
+                "Address or network of a proxy in front whose X-Forwarded headers count, or unix; "
+                    + "repeatable. (default: none)"
+            ),
+        Setting("public-ready-path", \.published.readyPath, .optional(.value("path", path)))
+            .reloadable
+            .help("Answer a balancer's checks at this path of every host. (default: off)"),
+        Setting("public-shutdown-delay", \.published.shutdownDelay, .time(.zero ... .seconds(240)))
+            .reloadable
+            .help("How long that path fails before the public listeners close. (default: 10s)"),
+        Setting("public-max-connections", \.published.connections, .number(1...1_000_000))
+            .reloadable
+            .help(
+                "Open connections of visitors, within three quarters of the limit of open files; "
+                    + "more get 503. (default: 30000)"
+            ),
+        Setting(
+            "public-max-connections-per-address",
+            \.published.connectionsPerAddress,
+            .number(0...1_000_000)
+        ).reloadable
+            .help(
+                "Those from one address, unless it is private or a trusted proxy. 0: no limit. "
+                    + "(default: 1000)"
+            ),
+        Setting("public-idle-timeout", \.published.idleTimeout, .time(HTTPLimitSettings.times))
+            .reloadable
+            .help("How long a visitor's connection stays open without a request. (default: 75s)"),
+    ]
+
+    private static let listeners: SettingKind<[PublicListenAddress]> = SettingKind(
+        form: .list,
+        valueName: "addr:port",
+        read: { texts, configuration throws(SettingError) in
+            try PlainText.items(texts).map { text throws(SettingError) in
+                try PublicListenAddress(text, sockets: configuration.sockets)
+            }
+        },
+        text: { _ in "" }
+    )
+
+    private static func publications(_ texts: [String]) throws(SettingError) -> [Publication] {
+        var places: Set<String> = []
+        return try PlainText.items(texts).map { text throws(SettingError) in
+            let sides: [String] = text.parts(separatedBy: "=").map(\.trimmed)
+            guard sides.count == 2, let service = ServiceName(sides[1]) else {
+                throw SettingError(
+                    "\(text.quoted) does not name a service; write it like example.com=web"
+                )
+            }
+            guard let publication = Publication(sides[0], service: service) else {
+                throw SettingError(
+                    "\(sides[0].quoted) is not a host with an optional plain path; write it like "
+                        + "example.com or example.com/api, in ASCII and without http:// and port"
+                )
+            }
+            guard places.insert(publication.host + publication.prefix).inserted else {
+                throw SettingError("\(sides[0].quoted) is published twice; remove one")
+            }
+            return publication
+        }
+    }
+
+    private static func proxies(_ texts: [String]) throws(SettingError) -> TrustedProxies {
+        var proxies: TrustedProxies = TrustedProxies()
+        for text in try PlainText.items(texts) {
+            let single: String = text + (text.contains(":") ? "/128" : "/32")
+            if let network = NetworkPrefix(cidr: text) ?? NetworkPrefix(cidr: single) {
+                proxies.networks.append(network)
+            } else if text == "unix" {
+                proxies.includesUnix = true
+            } else {
+                throw SettingError("\(text.quoted) is not a network; write it like 10.0.0.0/24")
+            }
+        }
+        return proxies
+    }
+
+    private static func path(_ text: String) throws(SettingError) -> String {
+        guard Publication.isPlain(text), text != "/" else {
+            throw SettingError("\(text.quoted) is not a path of its own; write it like /.ready")
+        }
+        return text
+    }
+
+    private static func directory(_ text: String) throws(SettingError) -> String {
+        guard PublicCertificates.isDirectory(text) else {
+            throw SettingError("\(text.quoted) is not a directory; create it", ofTarget: true)
+        }
+        return text
+    }
+
+    private static func origin(_ text: String) throws(SettingError) -> WebOrigin {
+        guard let origin = WebOrigin(text) else {
+            throw SettingError("\(text.quoted) is not valid; write it like http://gw2.example.com")
+        }
+        return origin
+    }
+}
+
+/// One entry of `--public-listen`.
+struct PublicListenAddress: Equatable, Sendable {
+    let address: HTTPAddress
+    let isSecure: Bool
+
+    /// Reads an `HTTPAddress`, perhaps after `http://` or `https://`.
+    init(_ text: String, sockets: PassedSockets) throws(SettingError) {
+        let scheme: String = ["http://", "https://"].first { text.hasPrefix($0) } ?? ""
+        isSecure = scheme == "https://"
+        let standard: AddressText = AddressText(address: "0.0.0.0", port: isSecure ? 443 : 80)
+        address = try HTTPAddress(
+            String(text.dropFirst(scheme.count)),
+            sockets: sockets,
+            standard: standard
+        )
+        if scheme.isEmpty, case .tcp(let given) = address, given.port == 443 {
+            throw SettingError("\(text.quoted) would not use TLS; write https://\(given)")
+        }
+    }
+}
+
+extension HTTPAddress {
+    /// Whether only one of both can listen.
+    fileprivate func collides(with other: HTTPAddress) -> Bool {
+        guard case .tcp(let one) = self, case .tcp(let two) = other else { return self == other }
+        let hosts: [String] = [one.address, two.address]
+        let isWithinIPv4: Bool = hosts.contains("0.0.0.0") && !hosts.contains { $0.contains(":") }
+        return one.port == two.port && one.port != 0
+            && (one == two || hosts.contains("::") || isWithinIPv4)
+    }
+}
+
+extension Configuration {
+    /// The published hosts that no certificate names.
+    var hostsWithoutCertificate: [String] {
+        Set(published.publications.map(\.host)).filter { !published.certificates.cover($0) }
+            .sorted()
+    }
+
+    /// Checks the settings of the public listeners, and loads their certificates.
+    mutating func preparePublic() throws(StartFailure) {
+        // The only passed socket is the API's by default, but not if visitors are to have it.
+        if given["http"] == nil, publicListeners.contains(where: { $0.address == http }) {
+            http = .tcp(.http)
+        }
+        try checkPublicListeners()
+        published.listeners = publicListeners.map {
+            .init($0.address.listen, isSecure: $0.isSecure)
+        }
+        guard publicListeners.contains(where: \.isSecure) else { return }
+        do throws(CertificateError) {
+            // An expired certificate must not prevent the start, because its renewal needs port 80.
+            published.certificates = HostCertificates(
+                try publicFiles.map { files throws(CertificateError) in
+                    try ServerIdentity(files, at: nil)
+                }
+            )
+            published.identity = try ServerIdentity(choosingAmong: published.certificates)
+        } catch {
+            throw failure(of: "public-cert", error.description, ofTarget: true)
+        }
+    }
+
+    private func checkPublicListeners() throws(StartFailure) {
+        if publicListeners.isEmpty {
+            guard
+                let name = ["publish", "public-cert", "public-ready-path"].first(where: {
+                    given[$0] != nil
+                })
+            else { return }
+            throw failure(of: name, "works only with --public-listen; add that")
+        }
+        guard node.lanes else {
+            throw failure(
+                of: "public-listen",
+                "requests reach a service over lanes; leave out --no-lanes"
+            )
+        }
+        for (index, own) in listeners.enumerated() where own.role == .visitors {
+            for other in listeners[..<index] where other.address.collides(with: own.address) {
+                throw failure(
+                    of: "public-listen",
+                    "\(own.address) overlaps with \(other.address) of \(other.role.flag); "
+                        + "change or remove one"
+                )
+            }
+        }
+        switch (publicListeners.contains(where: \.isSecure), given["public-cert"] != nil) {
+        case (true, false):
+            throw failure(
+                of: "public-listen",
+                "https:// needs --public-cert, which may name an empty directory at first"
+            )
+        case (false, true):
+            throw failure(
+                of: "public-cert",
+                "no listener uses TLS; add --public-listen https://:443"
+            )
+        default: return
+        }
+    }
+
+    /// Refuses a reload that would break sites which work now.
+    func checkReloadOfPublic(from former: Configuration) throws(StartFailure) {
+        // The file may be empty because it is just being written.
+        if publicListeners.isEmpty, !former.publicListeners.isEmpty {
+            throw .configuration("public-listen is no longer set; to close it, restart pingd")
+        }
+        for files in publicFiles where !former.publicFiles.contains(files) {
+            do throws(CertificateError) {
+                _ = try ServerIdentity(files, at: Self.now)
+            } catch {
+                throw failure(of: "public-cert", error.description, ofTarget: true)
+            }
+        }
+        let missing: [String] = hostsWithoutCertificate
+        guard !missing.isEmpty else { return }
+        let shown: HostCertificates = HostCertificates(
+            former.publicFiles.compactMap { try? ServerIdentity($0, at: nil) }
+        )
+        if let host = missing.first(where: shown.cover) {
+            throw .configuration(
+                "public-cert no longer has a certificate for \(host); restore it, or restart pingd"
+            )
+        }
+    }
+
+    /// The public settings for a reload, which opens and closes no listener.
+    func published(runningAs current: Configuration) -> PublicSettings {
+        var settings: PublicSettings = published
+        settings.listeners = current.published.listeners
+        if settings.listeners.isEmpty { settings.readyPath = nil }
+        return settings
+    }
+
+    private func failure(of name: String, _ sentence: String, ofTarget: Bool = false)
+        -> StartFailure
+    {
+        StartFailure(SettingError(sentence, ofTarget: ofTarget), at: given.origin(of: [name]))
+    }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Gateway
+import GatewayTraffic
+import Logging
+import TLS
+
+/// Warns in the log of what strangers can reach or read.
+extension Daemon {
+    /// How many names one warning lists.
+    private static let listedNames: Int = 50
+
+    /// Warns of applications that need no token, and again when further services become known.
+    func watchExposure(of gateway: Gateway) -> Task<Void, Never> {
+        Task {
+            var named: Set<String>?
+            var pause: Duration = .milliseconds(500)
+            while !Task.isCancelled {
+                if let (address, services) = gateway.exposure,
+                    named?.isSuperset(of: services) != true
+                {
+                    named = Set(services)
+                    logger.warning(
+                        "every HTTP service and upstream of the cluster is exposed without a token",
+                        metadata: [
+                            "address": "\(address)",
+                            "services":
+                                "\(services.isEmpty ? "none known yet" : Self.names(services))",
+                            "advice": "set --http-token-file, and use --publish for web sites",
+                        ]
+                    )
+                }
+                try? await Task.sleep(for: pause)
+                // Most services become known in the first seconds.
+                pause = min(pause * 1.5, .seconds(60))
+            }
+        }
+    }
+
+    /// Warns of missing certificates, and of keys that are no secret.
+    func warnOfPublicFiles(in configuration: Configuration) {
+        let hosts: [String] = configuration.hostsWithoutCertificate
+        if configuration.published.identity != nil, !hosts.isEmpty {
+            logger.warning(
+                "published hosts have no certificate",
+                metadata: ["hosts": "\(Self.names(hosts))"]
+            )
+        }
+        for key in configuration.publicFiles.map({ $0.key ?? $0.certificate }) where key.isOpenToAll
+        {
+            logger.warning(
+                "every user of this machine may read or change a key of --public-cert",
+                metadata: ["file": "\(key.path)"]
+            )
+        }
+    }
+
+    private static func names(_ all: [String]) -> String {
+        let more: Int = all.count - listedNames
+        return all.prefix(listedNames).joined(separator: ",")
+            + (more > 0 ? " and \(more) more" : "")
+    }
+}
