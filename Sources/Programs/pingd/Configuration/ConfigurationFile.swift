@@ -100,7 +100,7 @@ extension ConfigurationFile {
     }
 
     private static func takesKeys(_ setting: Setting) -> Bool {
-        ["meta", "forward", ServiceRuleText.setting].contains(setting.name)
+        ["meta", "forward", "publish", ServiceRuleText.setting].contains(setting.name)
             || isAboutInstances(setting)
     }
 
@@ -109,6 +109,7 @@ extension ConfigurationFile {
         if setting.name == ServiceRuleText.setting {
             return "lines like \"NAME: [MEMBER, MEMBER]\""
         }
+        if setting.name == "publish" { return "lines like \"HOST: SERVICE\"" }
         if setting.name == "meta" { return "keys with a value each" }
         return setting.form == .list ? "one value or a list of values" : "one value"
     }

@@ -75,7 +75,7 @@ extension Configuration {
             "join": !node.join.isEmpty, "discover": discover != nil,
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
             "dns": dnsAddress != nil, "forward": !forwards.isEmpty,
-            "service-allow": !services.rules.isEmpty,
+            "service-allow": !services.rules.isEmpty, "public-listen": !publicListeners.isEmpty,
             "service-register": !services.networks.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
