@@ -135,7 +135,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
                 "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
-                "MemberAddresses", "Wire", logging,
+                "MemberAddresses", "Wire", "JSONText", logging,
             ]
         ),
         .target(
@@ -144,7 +144,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "Determinism",
                 "GatewayAPI", "HTTP1", "HTTPServer", "Inspection", "JSONText", "Journal",
                 "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor", "ServiceRouting", "TLS",
-                "TextForms", "Wire", "WireSecurity", deque, "Findings", logging,
+                "TextForms", "Wire", "WireSecurity", deque, "Findings", "GatewayTraffic", logging,
             ]
         ),
         .target(

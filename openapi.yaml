@@ -2203,6 +2203,60 @@ paths:
         '503': { $ref: '#/components/responses/NodeUnavailable' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /traffic:
+    get:
+      operationId: getTraffic
+      summary: Rate, errors and response times of services and instances
+      description: >-
+        The requests and forwarded connections of the last minute, summed over the members that
+        relay them. The node asks up to 128 members for 1 s, and at most once a second. See
+        `docs/operate/requests.md`.
+      tags: [cluster]
+      responses:
+        '200':
+          description: The figures; services and instances without known requests are left out.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [services, instances, gateways, notKnown]
+                properties:
+                  services:
+                    type: array
+                    description: What the clients have got.
+                    items: { $ref: '#/components/schemas/TrafficRow' }
+                  instances:
+                    type: array
+                    description: The attempts, also those that were repeated elsewhere.
+                    items: { $ref: '#/components/schemas/TrafficRow' }
+                  gateways:
+                    type: array
+                    description: The members that have relayed these requests.
+                    items: { type: string }
+                  notKnown:
+                    type: array
+                    description: The members that may have relayed more.
+                    items: { type: string }
+              example:
+                services:
+                  - { service: api, requests: 600, errors: 0, perSecond: 10.5, p50Ms: 4, p99Ms: 25 }
+                instances:
+                  - service: api
+                    member: web2
+                    requests: 600
+                    errors: 0
+                    perSecond: 10.5
+                    p50Ms: 4
+                    p99Ms: 25
+                gateways: [web1]
+                notKnown: []
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /samples:
     get:
       operationId: listSamples
@@ -2996,7 +3050,7 @@ paths:
             type: string
             enum:
               [self, status, members, history, probes, samples, metrics, owner, coordinates, rtt,
-               services, outbox]
+               services, outbox, traffic]
           example: self
       responses:
         '200':
@@ -4841,6 +4895,21 @@ components:
       type: string
       description: A DNS label. Capitals count as small letters.
       pattern: '^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$'
+    TrafficRow:
+      type: object
+      required: [service, requests, errors, perSecond]
+      properties:
+        service: { type: string }
+        member: { type: string, description: Missing for a service as a whole. }
+        id: { type: string, description: Missing if the instance has no id. }
+        requests: { type: integer, format: int64 }
+        errors: { type: integer, format: int64 }
+        perSecond: { type: number }
+        p50Ms:
+          type: number
+          description: The time within which half of the responses began. Missing without any.
+        p99Ms: { type: number, description: The same for 99% of the responses. }
+
     Service:
       type: object
       required: [name, healthy, instances]

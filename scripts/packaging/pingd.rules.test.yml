@@ -195,3 +195,37 @@ tests:
             exp_annotations:
               summary: The service api has no healthy instance
               description: Its requests get 503. pingctl services shows the reason of each instance.
+
+  - name: failing requests, flaps and lost lines are alerts, and a rare error is not
+    interval: 1m
+    input_series:
+      - series: 'pingd_service_requests_total{job="pingd",service="api"}'
+        values: '0+600x10'
+      - series: 'pingd_service_errors_total{job="pingd",service="api"}'
+        values: '0+60x10'
+      - series: 'pingd_service_requests_total{job="pingd",service="busy"}'
+        values: '0+6000x10'
+      - series: 'pingd_service_errors_total{job="pingd",service="busy"}'
+        values: '0+1x10'
+      - series: 'pingd_service_requests_total{job="pingd",service="quiet"}'
+        values: '0+1x10'
+      - series: 'pingd_service_errors_total{job="pingd",service="quiet"}'
+        values: '0x6 1x3'
+      - series: 'pingd_instance_requests_total{job="pingd",service="busy",member="b"}'
+        values: '0+2x10'
+      - series: 'pingd_instance_errors_total{job="pingd",service="busy",member="b"}'
+        values: '0+1x10'
+      - series: 'pingd_instance_flaps{job="pingd",service="api",member="b"}'
+        values: '3x10'
+      - series: 'pingd_instance_flaps{job="pingd",service="quiet",member="b"}'
+        values: '2x10'
+      - series: 'pingd_access_log_lost_lines_total{job="pingd",instance="a"}'
+        values: '0x5 9x4'
+    promql_expr_test:
+      - expr: count by (alertname, service) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="PingdRequestsFail",service="api"}', value: 1 }
+          - { labels: '{alertname="PingdInstanceFails",service="busy"}', value: 1 }
+          - { labels: '{alertname="PingdInstanceFlaps",service="api"}', value: 1 }
+          - { labels: '{alertname="PingdAccessLogLosesLines"}', value: 1 }

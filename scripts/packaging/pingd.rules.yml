@@ -334,6 +334,42 @@ groups:
           summary: "The service {{ $labels.service }} has no healthy instance"
           description: Its requests get 503. pingctl services shows the reason of each instance.
 
+      - alert: PingdRequestsFail
+        # Longer than the range, so that one error at a quiet service is no alert.
+        expr: >-
+          sum by (job, service) (rate(pingd_service_errors_total[2m]))
+          / sum by (job, service) (rate(pingd_service_requests_total[2m])) > 0.01
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"
+          description: pingctl doctor names the instances and the reasons.
+
+      - alert: PingdInstanceFails
+        expr: >-
+          sum by (job, service, member, id) (rate(pingd_instance_errors_total[2m]))
+          / sum by (job, service, member, id) (rate(pingd_instance_requests_total[2m])) > 0.05
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "Requests to {{ $labels.service }} fail at {{ $labels.member }}"
+          description: >-
+            Other instances may hide that from clients. Read the application's log, or drain it.
+
+      - alert: PingdInstanceFlaps
+        expr: max by (job, service, member, id) (pingd_instance_flaps) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.service }} at {{ $labels.member }} keeps failing its check"
+          description: Look for crashes or overload in the application's log.
+
+      - alert: PingdAccessLogLosesLines
+        expr: increase(pingd_access_log_lost_lines_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} loses lines of its access log"
+          description: Free its disk, or check the program that reads the log.
+
       - alert: PingdDescriptorsRunOut
         expr: process_open_fds{job="pingd"} / process_max_fds{job="pingd"} > 0.8
         for: 5m

@@ -24,3 +24,5 @@
 
 # Keep messages and members over a restart. systemd makes this folder for the service.
 #data-dir: /var/lib/pingd
+
+# To log each request to a service, set access-log to /var/log/pingd/access.log, and rotate it.

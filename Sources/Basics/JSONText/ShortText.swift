@@ -13,7 +13,11 @@ package struct ShortText {
     @usableFromInline var count: Int
 
     @inlinable
-    init(buffer: UnsafeMutableBufferPointer<UInt8>) { (self.buffer, count) = (buffer, 0) }
+    package init(buffer: UnsafeMutableBufferPointer<UInt8>) { (self.buffer, count) = (buffer, 0) }
+
+    @inlinable package var written: UnsafeBufferPointer<UInt8> {
+        UnsafeBufferPointer(rebasing: buffer[..<count])
+    }
 
     /// Appends what `write` writes to `bytes`; writing more than `capacity` traps.
     @inlinable @inline(__always)
@@ -25,9 +29,7 @@ package struct ShortText {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
             var cursor: ShortText = ShortText(buffer: buffer)
             write(&cursor)
-            let text: UnsafeBufferPointer<UInt8> = UnsafeBufferPointer(
-                rebasing: buffer[..<cursor.count]
-            )
+            let text: UnsafeBufferPointer<UInt8> = cursor.written
             if bytes.capacity == 0 { bytes = [UInt8](text) } else { bytes.append(contentsOf: text) }
         }
     }
@@ -42,6 +44,9 @@ package struct ShortText {
         guard let target = take(bytes.count), let source = bytes.baseAddress else { return }
         target.initialize(from: source, count: bytes.count)
     }
+
+    @inlinable @inline(__always)
+    package mutating func put(byte: UInt8) { take(1)?.initialize(to: byte) }
 
     /// Writes a number in decimal.
     @inlinable @inline(__always)

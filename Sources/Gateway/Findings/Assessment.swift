@@ -16,6 +16,7 @@ package struct Assessment: Sendable {
         var nodes: [FindingBody] = facts.reported
         if let node = value(of: facts.node) {
             nodes = node.findings + nodes
+            nodes += TrafficRules(node: node).others(beside: nodes)
             unchecked += NodeRules.unchecked(node)
         }
         unchecked += facts.gaps

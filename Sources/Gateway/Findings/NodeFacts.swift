@@ -62,6 +62,7 @@ package struct NodeFacts: Sendable {
     package var maximumDescriptors: UInt64?
     /// `nil` for a node without a journal.
     package var storage: StorageFacts?
+    package var traffic: TrafficFacts = TrafficFacts()
 
     package init(name: String) { self.name = name }
 

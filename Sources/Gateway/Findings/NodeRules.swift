@@ -19,7 +19,7 @@ enum NodeRules {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node),
-            node.storage.map { StorageRules($0, node).all } ?? [],
+            node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
     }
 

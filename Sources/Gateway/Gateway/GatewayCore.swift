@@ -108,7 +108,7 @@ package final class GatewayCore: ObserverDelegate {
         CatalogFollower(
             roster,
             node?.records,
-            whenChanged: ServiceEvents(feed: parts.feed).hear,
+            whenChanged: ServiceEvents(feed: parts.feed, monitor: node?.monitor).hear,
             whenStored: { [weak self] in self?.membersChanged() }
         ).start()
         membersChanged()

@@ -28,6 +28,17 @@ import Testing
         #expect(try run("members", "-o", "template={{service}}").status == 64)
     }
 
+    @Test func `the table has the figures of requests`() throws {
+        let application = try CannedServer(.problem(500, "broken", detail: "It is broken."))
+        let node = try NodeProcess("web1", ["--service", "api=\(application.url)"])
+        try eventually { try node.ask("GET /services/api/proxy/").status == 500 }
+        try eventually {
+            let outcome = try TestProgram("pingctl").run(["services", "--url", node.url])
+            return outcome.output.contains(#/RATE +ERRORS +P99\n.*\d/s +100% +[\d.]+m?s\n/#)
+                && outcome.errors.contains("requests to api failed in the last minute")
+        }
+    }
+
     @Test func `instances are added, replaced, drained one by one, and removed`() throws {
         let (blue, green) = (try CannedServer(.json("1")), try CannedServer(.json("2")))
         let node = try NodeProcess("web1", ["--service-register", "127.0.0.1/32"])

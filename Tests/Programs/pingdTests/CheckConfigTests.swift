@@ -55,7 +55,8 @@ import Testing
         let off = lines.filter { $0.value.hasPrefix("#") }.keys.sorted()
         #expect(
             off == [
-                "advertise", "cidrs-allowed", "data-dir", "disable-tcp-pings-for-node",
+                "access-log", "advertise", "cidrs-allowed", "data-dir",
+                "disable-tcp-pings-for-node",
                 "discover", "dns", "http-host", "http-origin", "http-tls-cert",
                 "http-tls-client-ca",
                 "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",

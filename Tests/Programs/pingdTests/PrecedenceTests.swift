@@ -119,7 +119,7 @@ import Testing
             "no-verify-incoming": "true", "no-verify-outgoing": "true", "no-compression": "true",
             "no-lanes": "true", "http-allow": "read,send", "log-level": "debug",
             "log-format": "json", "relay-broadcasts": "true", "no-crash-detection": "true",
-            "detours": "never", "no-lane-relay": "true",
+            "detours": "never", "no-lane-relay": "true", "access-log": "stdout",
             "observe": "h",
             "observe-kind": "loki", "observe-interval": "3s", "observe-heartbeat-timeout": "3s",
             "observe-tls-server-name": "h", "service": "a=tcp://h:1", "service-check": "a=/ok",

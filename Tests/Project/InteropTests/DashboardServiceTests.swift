@@ -7,6 +7,21 @@ extension RealPrograms {
     /// The services on the dashboard, in a real browser.
     @Suite(.enabled(if: TestRun.has("chromium"), "no Chromium: scripts/test --peers"))
     struct DashboardServiceTests {
+        @Test func `the page shows the errors of an instance, and names stay text`() throws {
+            let application = try ScriptedServer { connection, _ in
+                _ = try connection.request()
+                try connection.send("HTTP/1.1 500 X\r\nConnection: close\r\n\r\n")
+            }
+            let node = try NodeProcess("<i>web1", ["--service", "api=\(application.url)"])
+            let page = try BrowserPage()
+            try eventually { try node.ask("GET /services/api/proxy/").status == 500 }
+            try page.go(to: node.url)
+            let list = "document.getElementById('service-list')?.innerText"
+            try page.waits("the figures", until: "/<i>web1[^]*100 % errors\\s+p99/.test(\(list))")
+            #expect(try page.text(of: "services-note").hasSuffix("through <i>web1"))
+            try page.close()
+        }
+
         @Test func `the page shows why a service has no healthy instance`() throws {
             let address = TestPort.address()
             let application = try TestSocket(listeningAt: address)

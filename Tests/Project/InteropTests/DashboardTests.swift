@@ -95,7 +95,6 @@ extension RealPrograms {
                     """
             )
 
-            try Self.fillCharts(of: node)
             // Only a member that falls silent is suspect before it is dead.
             others[0].program.send(signal: SIGSTOP)
             defer { others[0].program.send(signal: SIGKILL) }
@@ -123,40 +122,10 @@ extension RealPrograms {
                 "what became of the message",
                 until: "document.querySelectorAll('#result li').length === 3"
             )
-            try Self.keepPictures(of: page)
+            let picture = try page.picture()
+            #expect(picture.starts(with: [0x89, 0x50, 0x4E, 0x47]) && picture.count > 20_000)
             #expect(page.complaints == [])
             try page.close()
-        }
-
-        /// Waits until the charts have something to show, if pictures are wanted: ten minutes.
-        private static func fillCharts(of node: NodeProcess) throws {
-            struct Samples: Decodable {
-                let seconds: [Int]
-            }
-            guard ProcessInfo.processInfo.environment["PINGD_PICTURES"] != nil else { return }
-            try eventually("samples of ten minutes", within: .seconds(900)) {
-                try node.curl("/samples").decode(Samples.self).seconds.last ?? 0 >= 600
-            }
-        }
-
-        /// Where `PINGD_PICTURES` asks for it: what the documentation shows.
-        private static func keepPictures(of page: BrowserPage) throws {
-            let looks = [
-                ("light", "light", 1_280, 880), ("dark", "dark", 1_280, 880),
-                ("phone", "light", 360, 780),
-            ]
-            for (name, scheme, width, height) in looks {
-                try page.prefer(["prefers-color-scheme": scheme])
-                try page.resize(width, height, isPhone: name == "phone")
-                let picture = try page.picture()
-                #expect(picture.starts(with: [0x89, 0x50, 0x4E, 0x47]) && picture.count > 20_000)
-                guard let folder = ProcessInfo.processInfo.environment["PINGD_PICTURES"] else {
-                    continue
-                }
-                let path = URL(fileURLWithPath: folder)
-                    .appendingPathComponent("dashboard-\(name).webp")
-                try page.picture("webp").write(to: path)
-            }
         }
 
         @Test func `whoever sees nothing, sees badly, or has no mouse can use the page`() throws {

@@ -21,7 +21,8 @@ final class NodeFeatures: Sendable {
     let proxy: ProxyBackend?
     let proxyCounts: ProxyCounts
     let streams: StreamLimit
-    let monitor: RequestMonitor = RequestMonitor()
+    let monitor: RequestMonitor
+    private let trafficRoute: TrafficRoute
     let relay: RequestRelay
     let announcer: ServiceAnnouncer
     let records: RecordDriver
@@ -68,7 +69,9 @@ final class NodeFeatures: Sendable {
             store: parts.instances,
             logger: logger
         )
-        traffic = ServiceTraffic(access: access, counts: proxyCounts)
+        monitor = RequestMonitor(log: parts.accessLog)
+        trafficRoute = TrafficRoute(access: access, monitor: monitor)
+        traffic = ServiceTraffic(access: access, counts: proxyCounts, monitor: monitor)
         streams = proxy?.streams ?? StreamLimit()
         relay = RequestRelay(
             access: access,
@@ -96,7 +99,7 @@ final class NodeFeatures: Sendable {
             { [durables] in durables.readings },
             { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
             { parts.calls.readings(CallBroker.callMetrics) },
-            { [proxyCounts] in proxyCounts.readings },
+            { [proxyCounts] in proxyCounts.readings }, { [monitor] in monitor.readings },
             { [eventsAndQueries] in eventsAndQueries.readings },
             { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
@@ -115,6 +118,7 @@ final class NodeFeatures: Sendable {
             journal,
             outbox,
             counts: counts,
+            monitor: monitor,
             settings
         )
     }
@@ -131,6 +135,7 @@ final class NodeFeatures: Sendable {
         proxyRoute.add(to: &routes, hosts: admission)
         DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
         InstancesRoute(roster: access.roster, services: localServices).add(to: &routes)
+        trafficRoute.add(to: &routes)
         own.add(to: &routes)
         diagnosis.add(to: &routes)
         MetricsRoute(
@@ -139,7 +144,8 @@ final class NodeFeatures: Sendable {
             server: server,
             counts: counts,
             registry: parts.metrics,
-            version: settings.version
+            version: settings.version,
+            monitor: monitor
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)
@@ -174,6 +180,7 @@ final class NodeFeatures: Sendable {
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .record: method.answered(by: records.answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
+                case .traffic: method.answered(by: trafficRoute.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)
                 case .keys: method.answered(by: keys.answer)

@@ -19,6 +19,7 @@ package enum PeerMethod: String, CaseIterable {
     case read = "pingd.read"
     case record = "pingd.record"
     case view = "pingd.view"
+    case traffic = "pingd.traffic"
     case test = "pingd.test"
     case forget = "pingd.forget"
     case keys = "pingd.keys"
@@ -47,6 +48,7 @@ package enum PeerMethod: String, CaseIterable {
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         // The view of a healthy cluster has some hundred bytes.
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
+        case .traffic: Rules(bodyLimit: 64, replyLimit: 1 << 20)
         case .record:
             Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)
         case .test:

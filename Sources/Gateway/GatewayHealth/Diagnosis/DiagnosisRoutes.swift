@@ -3,6 +3,7 @@
 package import GatewayCluster
 package import GatewayMessages
 package import GatewayRequests
+package import GatewayTraffic
 package import HTTPServer
 package import Journal
 
@@ -22,6 +23,7 @@ package struct DiagnosisRoutes: Sendable {
         _ journal: JournalStore?,
         _ outbox: Outbox?,
         counts: NamedCounts,
+        monitor: RequestMonitor,
         _ settings: GatewaySettings
     ) {
         interval = settings.examinationInterval
@@ -33,7 +35,8 @@ package struct DiagnosisRoutes: Sendable {
             journal: journal,
             outbox: outbox,
             counts: counts,
-            recent: RecentCounts()
+            recent: RecentCounts(),
+            monitor: monitor
         )
         trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)

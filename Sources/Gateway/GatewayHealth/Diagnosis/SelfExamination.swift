@@ -6,6 +6,7 @@ import GatewayAPI
 import GatewayCluster
 import GatewayMessages
 import GatewayRequests
+import GatewayTraffic
 import Journal
 import LinkDiagnosis
 import Memberlist
@@ -60,6 +61,7 @@ struct SelfExamination: Sendable {
     let outbox: Outbox?
     let counts: NamedCounts
     let recent: RecentCounts
+    let monitor: RequestMonitor
 
     func examine() async throws(Problem) -> Result {
         guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
@@ -91,6 +93,7 @@ struct SelfExamination: Sendable {
             at: MonotonicClock.now
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
+        figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         return Result(

@@ -3,6 +3,7 @@
 import Counting
 package import GatewayCluster
 package import GatewayRequests
+package import GatewayTraffic
 import HTTP1
 package import HTTPServer
 import Memberlist
@@ -25,6 +26,7 @@ package struct MetricsRoute: Sendable {
     let counts: NamedCounts
     let registry: MetricsRegistry
     let version: String
+    let monitor: RequestMonitor
 
     package init(
         roster: Roster,
@@ -32,7 +34,8 @@ package struct MetricsRoute: Sendable {
         server: ServerReference,
         counts: NamedCounts,
         registry: MetricsRegistry,
-        version: String
+        version: String,
+        monitor: RequestMonitor = RequestMonitor()
     ) {
         self.roster = roster
         self.access = access
@@ -40,6 +43,7 @@ package struct MetricsRoute: Sendable {
         self.counts = counts
         self.registry = registry
         self.version = version
+        self.monitor = monitor
     }
 
     package func add(to router: inout Router) {
@@ -64,6 +68,7 @@ package struct MetricsRoute: Sendable {
         writeNode(found.report, to: &writer)
         writeMembers(to: &writer)
         roster.servicesSoFar.write(to: &writer)
+        monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
         registry.write(to: &writer)
         writer.write(counts.now(with: found.report))
         writeRequests(found.measurements, to: &writer)

@@ -99,6 +99,8 @@ struct IngressState {
             toClient.append(.end(trailers: HeaderFields()))
             toMember.append(.cancel(.deadline))
         case .overdue:
+            let isOwed: Bool = !hasRequestEnded && wanted > 0
+            record?.isClientsFault = isOwed
             fail(.proxyTimeout(member, isIdempotent: isIdempotent), .timedOut)
             toMember.append(.cancel(.deadline))
         case .left:
@@ -180,6 +182,10 @@ struct IngressState {
             through: context.routes.relay(to: member)
         )
         record?.status = Int(head.status.code)
+        let (attempt, monitor): (ServiceTraffic.Attempt?, RequestMonitor) = (
+            failover?.attempt, context.monitor
+        )
+        record?.respond(attemptedAt: attempt?.start, isStream: head.isStream, monitor)
         self.head = nil
         failover?.responded(head.status)
         hasResponseBegun = true
@@ -211,7 +217,7 @@ struct IngressState {
 
     private mutating func refuse(_ problem: Problem) {
         context.counts.failed.increment()
-        record?.error = problem.body.code
+        record?.fail(with: problem)
         guard !hasResponseBegun else { return toClient.append(.fail) }
         let response: Response = front.response(for: problem)
         record?.status = Int(response.status.code)

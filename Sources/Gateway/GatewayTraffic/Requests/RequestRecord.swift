@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
+import GatewayRequests
+import HTTP1
 import HTTPServer
 import Reactor
 import ServiceRouting
@@ -14,6 +17,10 @@ struct RequestRecord: Sendable {
 
     /// The error of a client that has not waited for the end of the response.
     static let clientLeft: String = "client-left"
+    /// The errors that say nothing about the service.
+    private static let clientErrors: Set<String> = [
+        clientLeft, "head-too-large", "invalid-request", "forward-removed",
+    ]
 
     let subject: Subject
     let start: Instant = MonotonicClock.now
@@ -32,6 +39,46 @@ struct RequestRecord: Sendable {
     var bytesIn: Int = 0
     /// Bytes of the application's content for the client.
     var bytesOut: Int = 0
+    /// When the application's response began, and when the attempt that got it did.
+    var response: (at: Instant, attempt: Instant?)?
+    /// Whether the client has caused `error`, although its code does not say so.
+    var isClientsFault: Bool = false
+    /// Whether the monitor has counted the request before its end.
+    var isCounted: Bool = false
 
     init(_ subject: Subject) { self.subject = subject }
+
+    mutating func fail(with problem: Problem) {
+        error = problem.body.code
+        // Any visitor can ask for a forbidden path; a forbidden member fails all visitors.
+        let isForbidden: Bool = ["(--proxy-methods).", "(--proxy-path)."].contains {
+            problem.body.detail.hasSuffix($0)
+        }
+        if isForbidden { isClientsFault = true }
+    }
+
+    /// Notes that the application has begun its response, or has accepted a connection.
+    ///
+    /// A stream counts now: it may last for hours, and every deploy cuts it off.
+    mutating func respond(attemptedAt start: Instant?, isStream: Bool, _ monitor: RequestMonitor) {
+        response = (MonotonicClock.now, start)
+        isCounted = isStream
+        if isStream { monitor.count(self) }
+    }
+
+    /// The error or the status, if the service has failed its client.
+    var failure: String? {
+        if response != nil, let status, status >= 500 { return "status \(status)" }
+        guard let error, !isClientsFault, !Self.clientErrors.contains(error) else { return nil }
+        return error
+    }
+}
+
+extension RelayedResponse {
+    /// Whether the response has no end of its own.
+    var isStream: Bool {
+        status == .switchingProtocols
+            || length == nil
+                && fields["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
+    }
 }

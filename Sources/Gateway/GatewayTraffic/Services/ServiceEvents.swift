@@ -15,10 +15,13 @@ package final class ServiceEvents: Sendable {
     private static let removed: String = "removed"
 
     private let feed: Feed
+    private let monitor: RequestMonitor?
     /// The instances of the members that are alive or suspect, as they were last reported.
     private let reported: Mutex<[String: [ServiceInstance]]> = Mutex([:])
 
-    package init(feed: Feed) { self.feed = feed }
+    package init(feed: Feed, monitor: RequestMonitor? = nil) {
+        (self.feed, self.monitor) = (feed, monitor)
+    }
 
     /// Compares a member's instances with those before the change.
     package func hear(_ services: MemberServices) {
@@ -61,9 +64,11 @@ package final class ServiceEvents: Sendable {
             guard before?.health != instance.health || before?.offer != instance.offer else {
                 continue
             }
+            monitor?.noteChange(from: before, to: instance)
             report(InstanceBody(instance), of: instance.offer.name)
         }
         for instance in former where rest[instance.offer.identity] != nil {
+            monitor?.noteChange(from: instance, to: nil)
             var body = InstanceBody(instance)
             (body.health, body.since) = (Self.removed, Self.now)
             body.reason = "The member no longer has the instance."

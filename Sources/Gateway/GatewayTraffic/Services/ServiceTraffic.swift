@@ -49,12 +49,14 @@ package final class ServiceTraffic: Sendable {
 
     private let access: NodeAccess
     private let counts: ProxyCounts
+    private let monitor: RequestMonitor
     private let state = Mutex(State())
     private let alarm = Alarm()
 
-    package init(access: NodeAccess, counts: ProxyCounts) {
+    package init(access: NodeAccess, counts: ProxyCounts, monitor: RequestMonitor) {
         self.access = access
         self.counts = counts
+        self.monitor = monitor
     }
 
     // MARK: Requests
@@ -89,6 +91,7 @@ package final class ServiceTraffic: Sendable {
                 return nil
             }
             counts.retries.increment()
+            monitor.noteRepeated(former, after: failure)
             history = next
             return choose(name, among: left, key, &state, at: now)
         }

@@ -38,6 +38,10 @@ struct ListServicesCommand: NodeCommand {
             a service and it has no healthy instance, the exit code is 1. INSTANCE, WEIGHT, TAGS \
             and NOTE appear if an instance has any of them, and with -o wide.
 
+            RATE, ERRORS and P99 appear if there were requests in the last minute. They are the \
+            sum over all members that relay requests; ? means not known. P99 is the time within \
+            which 99% of the responses began.
+
             EXAMPLES
               pingctl services list
               pingctl services list api -o json
@@ -57,9 +61,7 @@ struct ListServicesCommand: NodeCommand {
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard let name else {
             let answer = try node.askRecent("/services", for: ServicesBody.self)
-            session.show(answer.bytes, listing: "services") {
-                InstanceRows.text(answer.body.services, session.console)
-            }
+            Self.show(answer.body.services, answer.bytes, listing: "services", node, session)
             Self.report(answer.body.notKnown, session.console)
             return .done
         }
@@ -67,11 +69,27 @@ struct ListServicesCommand: NodeCommand {
             "/services/" + PercentEncoding.encode(name),
             for: ServiceBody.self
         )
-        session.show(answer.bytes, listing: "instances") {
-            InstanceRows.text([answer.body], session.console)
-        }
+        Self.show([answer.body], answer.bytes, listing: "instances", node, session)
         Self.report(answer.body.notKnown, session.console)
         return answer.body.healthy > 0 ? .done : .no
+    }
+
+    /// Asks for the figures of requests only if a table is shown.
+    private static func show(
+        _ services: [ServiceBody],
+        _ bytes: [UInt8],
+        listing field: String,
+        _ node: GatewayClient,
+        _ session: CommandContext
+    ) {
+        var traffic: TrafficColumns = TrafficColumns(nil)
+        session.show(bytes, listing: field) {
+            if !services.isEmpty {
+                traffic = TrafficColumns(try? node.ask("/traffic", for: TrafficBody.self).body)
+            }
+            return InstanceRows.text(services, session.console, traffic: traffic)
+        }
+        for remark in traffic.remarks(on: services) { session.console.complain(remark) }
     }
 
     /// Names the members whose latest instances the node lacks.
@@ -96,19 +114,26 @@ enum InstanceRows {
         text([ServiceBody(name: service, healthy: 0, instances: instances)], console)
     }
 
-    static func text(_ services: [ServiceBody], _ console: Console) -> String {
+    static func text(_ services: [ServiceBody], _ console: Console, traffic: TrafficColumns? = nil)
+        -> String
+    {
+        let wantsAll: Bool = console.layout.isWide || !console.layout.columns.isEmpty
         let hasAll: Bool =
-            console.layout.isWide || !console.layout.columns.isEmpty
-            || services.contains { $0.instances.contains(where: hasDetails) }
+            wantsAll || services.contains { $0.instances.contains(where: hasDetails) }
         let count: Int = hasAll ? header.count : basicColumns
+        let figures: TrafficColumns? =
+            wantsAll || traffic?.hasRequests(to: services) == true ? traffic : nil
         let rows: [[Table.Cell]] = services.flatMap { service in
-            service.instances.map { Array(row($0, of: service.name).prefix(count)) }
+            service.instances.map { instance -> [Table.Cell] in
+                let last: [String] = figures?.cells(instance, of: service.name) ?? []
+                return row(instance, of: service.name).prefix(count) + last.map { Table.Cell($0) }
+            }
         }
         // A narrow terminal does without empty columns, and then without SINCE and ADDRESS.
         let empty: [Int] = (0..<count).filter { column in rows.allSatisfy { $0[column] == "" } }
         return console.table(
-            Array(header.prefix(count)),
-            dispensable: hasAll ? empty + [3, 4] : [],
+            Array(header.prefix(count)) + (figures == nil ? [] : TrafficColumns.header),
+            dispensable: hasAll || figures != nil ? empty + [3, 4] : [],
             rows
         )
     }

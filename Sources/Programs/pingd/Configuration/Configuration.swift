@@ -60,6 +60,9 @@ struct Configuration: Sendable {
     var dnsAddress: AddressText?
     var dnsDomain: String = "pingd"
 
+    /// A path, or a name of standard output.
+    var accessLog: String?
+
     /// The limits that the operator has set; they hold for the messages that are owed too.
     private var inboxLimit: (messages: Int?, bytes: Int?) = (nil, nil)
     var inboxMessages: Int {

@@ -283,7 +283,19 @@ enum LogSettings: SettingGroup {
             .help("trace, debug, info, notice, warning, error or critical. (default: info)"),
         Setting("log-format", \.logFormat, .choice("format"))
             .help("text, or json for one JSON object per line. (default: text)"),
+        Setting("access-log", \.accessLog, .optional(.value("path", target))).reloadable
+            .help(
+                "File, or stdout, that gets a line of JSON for each request or connection that "
+                    + "this node relays. A reload opens the file again."
+            ),
     ]
+
+    private static func target(_ text: String) throws(SettingError) -> String {
+        guard !["true", "false", "on", "off", "yes", "no", "stderr"].contains(text) else {
+            throw SettingError("write the path of a file, or stdout; leave it out for no log")
+        }
+        return try PlainText.line(text, limitBytes: 4_000)
+    }
 
     private static func level(_ text: String) throws(SettingError) -> Logger.Level {
         // Serf's words for two of the levels.

@@ -74,7 +74,7 @@ extension Configuration {
         let ofMembers: [String: Bool] = [
             "join": !node.join.isEmpty, "discover": discover != nil,
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
-            "dns": dnsAddress != nil,
+            "dns": dnsAddress != nil, "access-log": accessLog != nil,
             "service-register": !services.networks.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]

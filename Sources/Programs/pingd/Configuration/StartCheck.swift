@@ -61,6 +61,7 @@ enum StartCheck {
             let error = SettingError.unwritableFile(path: path, errno: code)
             throw .configuration("\(error.sentence) (--keyring)")
         }
+        try AccessLogFile.check(configuration.accessLog)
         return remarks
     }
 

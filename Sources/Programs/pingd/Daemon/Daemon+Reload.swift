@@ -18,10 +18,18 @@ extension Daemon {
 
     /// Reads all settings again, and posts the result.
     func readSettings() {
-        Self.reader.async { [read, post, keyringStore] in
+        Self.reader.async { [read, post, keyringStore, accessLog] in
             let saves: Int = keyringStore.saves
+            // A rotation of the log must work even if a setting is wrong.
+            accessLog.reopen()
+            var file: AccessLogFile?
+            let result: Result<Configuration, StartFailure> = Result { () throws(StartFailure) in
+                let next: Configuration = try read()
+                file = try AccessLogFile.open(next.accessLog)
+                return next
+            }
             post(
-                .settingsRead(SettingsReading(result: Result(catching: read), keyringSaves: saves))
+                .settingsRead(SettingsReading(result: result, keyringSaves: saves, accessLog: file))
             )
         }
     }
@@ -47,6 +55,7 @@ extension Daemon {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
             return false
         }
+        accessLog.use(reading.accessLog, logger: logger)
         // The log and the service manager must not report a lockout before it has taken effect.
         await gateway.turned()
         // The node can refuse its keys and tags.
@@ -209,4 +218,6 @@ struct SettingsReading: Sendable {
     let result: Result<Configuration, StartFailure>
     /// `KeyringStore.saves` before the files were read.
     let keyringSaves: Int
+    /// The access log that the settings name.
+    var accessLog: AccessLogFile?
 }

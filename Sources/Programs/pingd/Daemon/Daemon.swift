@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Dispatch
 import Gateway
 import GatewayTraffic
 import Glibc
@@ -29,11 +30,14 @@ struct Daemon: Sendable {
     /// Called when the node has begun to listen: from now on it must leave before the program ends.
     let whenListening: @Sendable () -> Void
     let keyringStore = KeyringStore()
+    let accessLog: AccessLogWriter = AccessLogWriter()
 
     /// Returns after a signal or `POST /leave`, or if the node cannot start or join.
     func run() async -> Result<DaemonExit, StartFailure> {
         do throws(StartFailure) {
             try await check()
+            accessLog.use(try AccessLogFile.open(configuration.accessLog), logger: logger)
+            defer { accessLog.finish(within: .milliseconds(500)) }
             let journal = try openJournal()
             let result = await run(journal)
             // The journal closes last, so that it keeps what node and gateway still write.
@@ -83,6 +87,7 @@ struct Daemon: Sendable {
         parts.history = try await makeHistory(journal)
         parts.proxy = ProxyBackend(configuration.proxy, of: configuration.node.name)
         parts.instances = try await makeInstanceStore(journal)
+        parts.accessLog = accessLog.log
         parts.hooks = gatewayHooks(journal)
         parts.dns = try await awaitingAddress(configuration.startDNS)
         parts.formerMembers = try await formerMembers(in: journal)

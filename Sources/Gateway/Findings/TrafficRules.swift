@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+
+/// The failing requests that a node has relayed, and the flapping instances that it has seen.
+package struct TrafficFacts: Sendable {
+    /// Failures of the last minute.
+    package struct Failures: Sendable {
+        /// `web1/blue`; `nil` for what the clients of the service have got.
+        package var instance: String?
+        let failed: Int
+        let requests: Int
+        /// Error codes and statuses.
+        let reasons: [String]
+        /// Milliseconds since 1970.
+        let since: Int64
+
+        package init(_ failed: Int, of requests: Int, reasons: [String], since: Int64) {
+            (self.failed, self.requests) = (failed, requests)
+            (self.reasons, self.since) = (reasons, since)
+        }
+    }
+
+    /// `calm` is the time since the instance last failed or recovered.
+    package typealias Flap = (
+        service: String, member: String, instance: String, failures: Int, calm: Duration
+    )
+
+    /// By the name of the service.
+    package var failures: [String: [Failures]] = [:]
+    package var flaps: [Flap] = []
+
+    package init() {}
+}
+
+/// Words the findings about requests and flapping instances.
+struct TrafficRules {
+    /// Findings of each kind; a view carries only 16 findings to other members.
+    private static let limit: Int = 6
+    /// The time without a change after which flapping is only a note.
+    private static let calmTime: Duration = .seconds(30)
+
+    let node: NodeFacts
+
+    /// What the node tells other members: its own requests and instances.
+    var own: [FindingBody] {
+        let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
+        let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
+        return first(failing) + first(flaps.map(flapping))
+    }
+
+    /// The flapping instances of those members that have not reported any themselves.
+    func others(beside reported: [FindingBody]) -> [FindingBody] {
+        let told: Set<String?> = Set(reported.filter { $0.kind == .instanceFlapping }.map(\.member))
+        return first(node.traffic.flaps.filter { !told.contains($0.member) }.map(flapping))
+    }
+
+    private func first(_ all: [FindingBody]) -> [FindingBody] {
+        let sorted: [FindingBody] = all.bySeverity
+        var shown: [FindingBody] = Array(sorted.prefix(Self.limit))
+        let rest: [String] = sorted.dropFirst(Self.limit).compactMap(\.subject)
+        if !rest.isEmpty {
+            shown[Self.limit - 1].evidence.append("The same holds for \(rest.inWords).")
+        }
+        return shown
+    }
+
+    private func failing(_ service: String, _ all: [TrafficFacts.Failures]) -> FindingBody {
+        let instances: [String] = all.compactMap(\.instance)
+        let reasons: Set<String> = Set(all.flatMap(\.reasons))
+        let isOutage: Bool = all.contains {
+            $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
+        }
+        return FindingBody(
+            .requestsFailing,
+            // `service-down` is the error then, and should come first.
+            as: isOutage && !reasons.contains("no-healthy-instance") ? .error : .warning,
+            of: node.name,
+            about: service,
+            since: all.map(\.since).min(),
+            "Requests from \(node.name) to the service \(service) fail"
+                + (instances.isEmpty ? "." : " at \(instances.inWords)."),
+            advice: Self.advice(for: reasons, service),
+            evidence: all.prefix(7).map {
+                "\($0.instance ?? "In all"): \($0.failed) of \($0.requests) failed in the last "
+                    + "minute (\($0.reasons.joined(separator: ", ")))."
+            }
+        )
+    }
+
+    private static func advice(for reasons: Set<String>, _ service: String) -> String {
+        if reasons.contains(where: { $0.hasSuffix("not-allowed") }) {
+            "Check --service-allow at the instance's node, or stop the client."
+        } else if reasons.contains("unknown-service") {
+            "Start an instance, or correct the name in --publish or --forward."
+        } else if reasons.contains("no-healthy-instance") {
+            "Start, repair or resume an instance; pingctl services \(service) lists them."
+        } else if reasons.contains(where: { $0.hasSuffix("overloaded") }) {
+            "Too many requests are open. Add instances, or raise --proxy-streams."
+        } else {
+            "Read the application's log; pingctl services \(service) compares the instances."
+        }
+    }
+
+    private func flapping(_ flap: TrafficFacts.Flap) -> FindingBody {
+        FindingBody(
+            .instanceFlapping,
+            as: flap.calm < Self.calmTime ? .warning : .note,
+            of: flap.member,
+            about: flap.service,
+            "The service \(flap.service) at \(flap.instance) went from healthy to failing "
+                + "\(flap.failures) times in the last 10 min.",
+            advice: "Look for crashes or overload in the application's log. Drain an instance "
+                + "before you restart it."
+        )
+    }
+}

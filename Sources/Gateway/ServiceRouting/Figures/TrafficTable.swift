@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Determinism
+
+/// Names a service as a whole, or one of its instances.
+package struct TrafficKey: Hashable, Comparable, Sendable {
+    package let service: ServiceName
+    package let instance: InstanceKey?
+
+    package init(_ service: ServiceName, _ instance: InstanceKey? = nil) {
+        (self.service, self.instance) = (service, instance)
+    }
+
+    package static func < (one: Self, other: Self) -> Bool {
+        (one.service, one.instance?.member ?? "", one.instance?.id?.text ?? "")
+            < (other.service, other.instance?.member ?? "", other.instance?.id?.text ?? "")
+    }
+}
+
+/// The tallies of one node, of which there is a limited number.
+package struct TrafficTable: Sendable {
+    package static let limit: Int = 2_500
+    /// The rest is kept for services, so that many instances cannot hide a failing service.
+    package static let instanceLimit: Int = 2_000
+    /// How long the tally of what is gone stays, so that Prometheus gets its last counts.
+    private static let retention: Duration = .seconds(120)
+
+    package private(set) var tallies: [TrafficKey: RequestTally] = [:]
+    /// Results for which no tally was free.
+    package private(set) var uncounted: Int = 0
+    private var lastUncounted: Instant?
+
+    package init() {}
+
+    /// Returns whether requests begin to count as failing with this one.
+    package mutating func add(_ result: RequestResult, to key: TrafficKey, at now: Instant) -> Bool
+    {
+        let limit: Int = key.instance == nil ? Self.limit : Self.instanceLimit
+        guard tallies.count < limit || tallies[key] != nil else {
+            (uncounted, lastUncounted) = (uncounted + 1, now)
+            return false
+        }
+        return tallies[key, default: RequestTally()].add(result, at: now)
+    }
+
+    /// Whether all results of the last minute were counted.
+    package func isComplete(at now: Instant) -> Bool {
+        lastUncounted.map { now - $0 > .seconds(60) } ?? true
+    }
+
+    /// Keeps the failures of a former process from counting against the next one.
+    package mutating func forgetFailures(of key: TrafficKey) {
+        tallies[key]?.watch = FailureWatch()
+    }
+
+    /// Removes idle tallies; those that are `listed` stay unless their room is needed.
+    package mutating func prune(keeping listed: Set<TrafficKey>, at now: Instant) {
+        let hasRoom: Bool = isComplete(at: now)
+        tallies = tallies.filter {
+            now - $0.value.lastUse < Self.retention || hasRoom && listed.contains($0.key)
+        }
+    }
+}

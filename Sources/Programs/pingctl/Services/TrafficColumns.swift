@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+
+/// The figures of `GET /traffic` in the table of `pingctl services`.
+struct TrafficColumns {
+    static let header: [String] = ["RATE", "ERRORS", "P99"]
+    /// Members that a remark names.
+    private static let namedMembers: Int = 5
+
+    private let body: TrafficBody?
+    /// By service, member and id.
+    private var rows: [[String?]: TrafficBody.Row] = [:]
+
+    /// `body` is `nil` if the node has given no figures, like an observer or an earlier release.
+    init(_ body: TrafficBody?) {
+        self.body = body
+        for row in body?.instances ?? [] { rows[[row.service, row.member, row.id]] = row }
+    }
+
+    func hasRequests(to services: [ServiceBody]) -> Bool { !totals(of: services).isEmpty }
+
+    func cells(_ instance: InstanceBody, of service: String) -> [String] {
+        guard let row = rows[[service, instance.member, instance.id]] else {
+            return body?.notKnown.isEmpty == true ? ["0/s", "-", "-"] : ["?", "?", "?"]
+        }
+        let time: String? = row.p99Ms.map {
+            $0 < 1_000 ? Self.number($0) + "ms" : Self.number($0 / 1_000) + "s"
+        }
+        let share: Double = 100 * Double(row.errors) / Double(max(1, row.requests))
+        return [Self.number(row.perSecond) + "/s", Self.number(share) + "%", time ?? "-"]
+    }
+
+    /// What the rows cannot show: what clients have got, and whose requests are missing.
+    func remarks(on services: [ServiceBody]) -> [String] {
+        let failures: [String] = totals(of: services).filter { $0.errors > 0 }.map {
+            "\($0.errors) of \($0.requests) requests to \($0.service) failed in the last minute"
+        }
+        guard let missing = body?.notKnown, !missing.isEmpty else { return failures }
+        let more: Int = missing.count - Self.namedMembers
+        let names: String =
+            missing.prefix(Self.namedMembers).joined(separator: ", ")
+            + (more > 0 ? " and \(more) more" : "")
+        return failures + ["requests relayed by \(names) are not known"]
+    }
+
+    private func totals(of services: [ServiceBody]) -> [TrafficBody.Row] {
+        let names: Set<String> = Set(services.map(\.name))
+        return body?.services.filter { names.contains($0.service) } ?? []
+    }
+
+    /// Has one decimal below 100, and never rounds to 0.
+    private static func number(_ value: Double) -> String {
+        guard let tenths = Int32(exactly: (value * 10).rounded()) else { return "?" }
+        if tenths == 0, value > 0 { return "<0.1" }
+        return tenths >= 1_000 || tenths % 10 == 0
+            ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
+    }
+}

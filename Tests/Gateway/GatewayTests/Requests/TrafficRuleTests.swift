@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+import GatewayAPI
+import ServiceRouting
+import TestSupport
+import Testing
+
+@testable import GatewayTraffic
+
+/// When requests count as failing and instances as flapping, on a virtual clock.
+@Suite(.scoped) struct TrafficRuleTests {
+    private let good = RequestResult(status: 200, wait: .milliseconds(9))
+    private let bad = RequestResult(status: 500, failure: "status 500", wait: .milliseconds(900))
+    private let api: ServiceName
+
+    init() throws { api = try #require(ServiceName("api")) }
+
+    private func at(_ seconds: Int) -> Instant { .origin + .seconds(seconds) }
+
+    @Test(arguments: [(2_000, 0), (100, 1), (1, 1)])
+    func `only frequent errors are trouble, which begins once`(every: Int, onsets: Int) {
+        var tally = RequestTally()
+        let found = (0..<12_000).count { tally.add($0 % every == 0 ? bad : good, at: at($0 / 500)) }
+        #expect(found == onsets)
+    }
+
+    @Test(arguments: [3, 50], 1...3 as ClosedRange<UInt64>)
+    func `an ejected instance fails without a gap, until its repair`(rate: Int, seed: UInt64) throws
+    {
+        let candidates = Candidates(["a", "b", "c"].map { .init(InstanceKey($0)) })
+        var (balancer, table) = (Balancer(seed: seed), TrafficTable())
+        for step in 0..<240 * rate {
+            let (now, second) = (Instant.origin + .seconds(step) / rate, step / rate)
+            let chosen = balancer.begin(among: candidates, at: now)
+            let key = try #require(chosen)
+            let fails = key.member == "a" && (30..<180).contains(second)
+            balancer.responded(key, status: fails ? 500 : 200, after: .milliseconds(1), at: now)
+            balancer.end(at: key)
+            _ = table.add(fails ? bad : good, to: TrafficKey(api, key), at: now)
+            let isFailing = table.tallies.values.contains { $0.watch.failingTime(at: now) != nil }
+            if (36..<180).contains(second) { try #require(isFailing, "at \(second) s") }
+            if second >= 215 { try #require(!isFailing, "at \(second) s") }
+        }
+    }
+
+    @Test func `the figures are those of the last minute`() {
+        var tally = RequestTally()
+        for step in 0..<1_200 { _ = tally.add(step < 50 ? bad : good, at: at(step / 10)) }
+        let minute = tally.lastMinute(at: at(120))
+        #expect(minute.perSecond == 10 && minute.failures == 0)
+        #expect(minute.times.percentile(99) == 10 && tally.total.times.percentile(99) == 1_000)
+        #expect(tally.lastMinute(at: at(180)) == RequestFigures())
+    }
+
+    @Test func `instances that come and go take bounded room, and leave some for services`() {
+        var table = TrafficTable()
+        let keys = (0..<3_000).map { TrafficKey(api, InstanceKey("a", InstanceID("v\($0)"))) }
+        for key in keys + [TrafficKey(api)] { _ = table.add(good, to: key, at: at(0)) }
+        #expect(table.uncounted == 1_000 && table.tallies[TrafficKey(api)] != nil)
+        #expect(!TrafficReport(table, at: at(1)).isComplete)
+        table.prune(keeping: [keys[0]], at: at(121))
+        #expect(Array(table.tallies.keys) == [keys[0]])
+    }
+
+    @Test(
+        arguments: [
+            ([.failing(.refused)], true), ([.failing(.busy), .failing(.timeout)], true),
+            ([.draining, .failing(.refused)], false), ([.starting, .failing(.refused)], false),
+            ([.failing(.refused), nil], false), ([.failing(.busy)], false),
+        ] as [([ServiceState?], Bool)]
+    )
+    func `a deploy or a drain is no flap`(round: [ServiceState?], flaps: Bool) {
+        var table = FlapTable()
+        let states = (0..<3).flatMap { _ in [.healthy] + round }
+        for (former, state) in zip(states, states.dropFirst()) {
+            _ = table.change(TrafficKey(api), from: former, to: state, at: at(0))
+        }
+        #expect(table.entries.values.contains { $0.isFlapping } == flaps)
+        table.prune(at: at(600))
+        #expect(table.entries.isEmpty)
+    }
+
+    @Test(arguments: [(1, "warning"), (31, "note")])
+    func `a flap that two members see is one finding`(calm: Int, severity: String) {
+        var (asker, host) = (NodeFacts(name: "a"), NodeFacts(name: "b"))
+        host.traffic.flaps = [("api", "b", "b/blue", 3, .seconds(calm))]
+        asker.traffic = host.traffic
+        for reported in [[], host.findings] {
+            var facts = ClusterFacts(from: .inside)
+            (facts.node, facts.reported) = (.known(asker), reported)
+            #expect(Assessment(facts).findings.map(\.severity) == [severity])
+        }
+    }
+
+    @Test func `a report is read as written, and a damaged one cannot overflow a sum`() throws {
+        var table = TrafficTable()
+        _ = table.add(good, to: TrafficKey(api), at: at(0))
+        _ = table.add(bad, to: TrafficKey(api, InstanceKey("\"é", InstanceID("b"))), at: at(0))
+        let report = TrafficReport(table, at: at(2))
+        #expect(try TrafficReport(json: report.json) == report)
+        #expect(try !TrafficReport(json: Array("{}".utf8)).isComplete)
+        var (random, sum) = (SplitMix64(seed: 1), RequestFigures())
+        let pieces = [
+            "\(UInt64.max)", "-1", "1e99", "\"", "", String(repeating: "1,", count: 99) + "1",
+        ]
+        for round in 0..<1_000 {
+            var bytes = report.json
+            let index = Int(random.next() % UInt64(bytes.count))
+            bytes.replaceSubrange(index...index, with: pieces[round % pieces.count].utf8)
+            for (_, row) in (try? TrafficReport(json: bytes))?.figures ?? [:] { sum.include(row) }
+        }
+        #expect(sum.failures <= sum.requests && sum.times.percentile(99) != nil)
+    }
+}
