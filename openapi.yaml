@@ -5002,7 +5002,7 @@ components:
           type: integer
           minimum: 1
           maximum: 65535
-          description: Most connections to the application. The default is 1024.
+          description: Most connections to the application. By default only `--proxy-streams` limits them.
         ttl:
           type: string
           description: How long the registration lasts without a renewal, from `1s` to `24h`.

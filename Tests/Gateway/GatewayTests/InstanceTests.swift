@@ -139,6 +139,17 @@ extension Station {
         withExtendedLifetime(open) {}
     }
 
+    @Test func `a request waits at the limit of an instance's connections`() async throws {
+        let url = try Upstream.start().url
+        let node = try await Station.start("web1").configure(["default": url], [.connections: "1"])
+        try node.sees(healths: "healthy")
+        let streams = try (0..<2).map { _ in try node.served.open("GET /services/api/proxy/events")
+        }
+        let instance = node.gateway.core.node?.localServices.table.all.first
+        try eventually { instance?.serving.application.backend.upstream?.statistics.waiting == 1 }
+        withExtendedLifetime(streams) {}
+    }
+
     @Test func `a drain ends an event stream if it is told to`() async throws {
         let application = try ScriptedServer { connection, _ in
             _ = try connection.request()

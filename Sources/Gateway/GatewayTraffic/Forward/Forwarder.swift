@@ -131,6 +131,7 @@ package final class Forwarder: Sendable {
             else { throw ProxyBackend.Refused(.overloaded, "It has too many connections.") }
             counts.forwardsServed.increment()
             call.handle.perform(.share(wanted.service.text))
+            call.handle.perform(.share(wanted.service.text))
             let handle: ForwardHandle = ForwardHandle(remote: loop)
             onLoop { ForwardEgress(handle, call.handle, as: request, place, among: $0).start() }
             let reset: @Sendable () -> Void = { handle.listener()(.ended(.cancelled)) }

@@ -16,7 +16,7 @@ package struct InstanceDefinition: Equatable, Sendable {
     package let speaksHTTP: Bool
     var weight: Int = ServiceOffer.standardWeight
     var tags: [String] = []
-    /// Most connections to the application; `nil` for the limit of every client.
+    /// Most connections to the application; `nil` for no limit of its own.
     var connections: Int?
     var check: CheckDefinition = CheckDefinition()
 

@@ -114,7 +114,8 @@ struct TargetFactory: Sendable {
     {
         var client: UpstreamSettings = UpstreamSettings(address)
         client.trust = settings.trust
-        client.connections = definition.connections ?? client.connections
+        // Unless the operator asks for it, no request waits behind streams; `StreamLimit` refuses.
+        client.connections = definition.connections ?? .max
         if definition.name != .upstream {
             // The caller's node repeats the requests to a service.
             (client.retries, client.destination) = (false, settings.destination(of: address))

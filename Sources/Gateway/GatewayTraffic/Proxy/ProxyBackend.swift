@@ -74,8 +74,6 @@ package final class ProxyBackend: Sendable {
         var client: UpstreamSettings = application
         client.connectTime = settings.connectTime
         client.limits.headTime = settings.timeout
-        // A request must not wait behind streams; `streams` refuses it instead.
-        client.connections = Descriptor.limit
         client.window = ProxyIngress.window
         client.largestPiece = RelaySender.largestPiece
         return ProxyBackend(self, for: try thread.client(client))

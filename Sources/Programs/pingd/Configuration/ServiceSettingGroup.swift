@@ -31,7 +31,7 @@ enum ServiceSettingGroup: SettingGroup {
         Setting(.connections, "name=n")
             .help(
                 "Most connections to an instance; further requests wait. Repeatable. "
-                    + "(default: 1024)"
+                    + "(default: no limit)"
             ),
         Setting(.check, "name=path")
             .help(
