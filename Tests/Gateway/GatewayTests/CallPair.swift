@@ -104,7 +104,7 @@ final class CallPair: Sendable {
             other.isOpen = false
             other.waiting = []
             tell(call, isCaller: !isCaller, .stopped(status))
-        case .share: return
+        case .share, .readToEnd: return
         case .withdraw: return note("a call to a named member is withdrawn")
         case .cancel:
             call.isOver = true

@@ -45,7 +45,7 @@ import Testing
                 } else {
                     early.withLock { $0.append(.taken(bytes.count)) }
                 }
-            case .consume, .withdraw, .share: break
+            case .consume, .withdraw, .share, .readToEnd: break
             case .stop(let status): listener(.stopped(status))
             case .cancel: listener(.ended(.cancelled))
             }

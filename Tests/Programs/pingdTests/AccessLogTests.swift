@@ -39,6 +39,29 @@ import Testing
         #expect(!line.contains("secret"))
     }
 
+    @Test func `a forwarded connection counts when it opens, and gets a line at its end`() throws {
+        let server = try ScriptedServer { connection, _ in
+            try connection.send("hello\r\n")
+            _ = try connection.line()
+        }
+        let address = "127.0.0.1:\(TestPort.next())"
+        let node = try ReloadedNode(
+            "n",
+            "service: db=tcp://127.0.0.1:\(server.listener.port)\nservice-allow: db=n\n"
+                + "forward: {'\(address)': db}\naccess-log: stdout"
+        )
+        try node.wait(of: "db")
+        #expect(node.hasLogged("forward is listening"))
+        let client = try TestConnection(address)
+        #expect(try client.line() == "hello")
+        let metrics = try node.process.ask("GET /metrics").body
+        #expect(metrics.contains(#"pingd_service_response_seconds_count{service="db"} 1"#))
+        try client.send("bye\r\n")
+        client.socket.shutDown()
+        let line = node.process.program.output.wait(for: #""bytesIn":5,"bytesOut":7}"#)
+        #expect(line?.contains(#""scheme":"tcp","service":"db","member":"n""#) == true)
+    }
+
     @Test func `the log follows a truncation, a rotation and a new path`() throws {
         let (path, old, other) = (Temporary.path(), Temporary.path(), Temporary.path())
         let settings = try TemporaryFile("access-log: \(path)")
