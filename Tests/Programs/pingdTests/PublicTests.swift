@@ -15,9 +15,9 @@ import Testing
     private func application() throws -> [String] {
         let server = try ScriptedServer { connection, _ in
             while let head = try? connection.head() {
-                let isEndless: Bool = head.hasPrefix("GET /endless")
+                let length: Int = head.hasPrefix("GET /endless") ? 1 << 30 : head.utf8.count
                 try connection.send(
-                    "HTTP/1.1 200 OK\r\nContent-Length: \(head.utf8.count + (isEndless ? 1 : 0))\r\n"
+                    "HTTP/1.1 200 OK\r\nContent-Length: \(length)\r\n"
                         + "Location: http://shop.test/next\r\nSet-Cookie: a=b; Domain=shop.test\r\n"
                         + "Via: 1.1 inner\r\nPingd-Member: inner\r\n\r\n" + head
                 )
@@ -86,15 +86,16 @@ import Testing
         #expect(try visit("/", Array(repeating: "Via: 1.1 pingd-public", count: 4)).status == 508)
         #expect(try visit("/", ["Content-Length: 1", "Transfer-Encoding: chunked"]).status == 400)
 
-        let proxy = try TestConnection(address, from: "127.0.0.2:0")
+        let proxy = try TestConnection(address, from: "127.0.0.2")
         try proxy.send(
-            "GET http://shop.test/ HTTP/1.0\r\nX-Forwarded-For: 192.0.2.1\r\nX-Forwarded-Proto: https\r\n\r\n"
+            "GET http://shop.test/ HTTP/1.0\r\nX-Forwarded-For: 192.0.2.1\r\n"
+                + "X-Forwarded-Proto: https\r\n\r\n"
         )
         let head: String = try proxy.response().body
         #expect(head.contains("For: 192.0.2.1, 127.0.0.2") && head.contains("Proto: https"))
         #expect(try node.ask("GET /members").status == 401)
         let metrics = try node.ask("GET /metrics", fields: ["Authorization: Bearer s3cret"])
-        #expect(metrics.body.contains(#"route="public",method="GET",code="404"} 3"#))
+        #expect(metrics.body.contains(#"code="404",method="GET",route="public"} 3"#))
     }
 
     @Test func `a reload changes the list and the limit, and a wrong one changes nothing`() throws {
@@ -230,7 +231,9 @@ import Testing
         #expect((photo.status, photo.fields["access-control-allow-origin"]) == (200, page))
         #expect(try node.ask("GET /members/a[1]").status == 400)
         #expect(
-            try node.ask("GET /metrics").body.contains(#"localhost",method="GET",code="200"} 2"#)
+            try node.ask("GET /metrics").body.contains(
+                #"code="200",method="GET",route="{name}.localhost"} 2"#
+            )
         )
         #expect(try visit("/cart", at: "localhost").body.contains("/services/NAME/proxy/"))
         #expect(try visit("/").body.contains("--publish"))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Dispatch
 import Glibc
 import HTTP1
 import HTTPServer
+import Reactor
 import Synchronization
 
 /// Serves the files with which an ACME client proves that it controls a host (RFC 8555 §8.3).
@@ -14,9 +14,11 @@ final class ChallengeFiles: Sendable {
     /// Requests that may wait for the disk; further ones get 503.
     private static let waitingLimit: Int = 64
 
-    /// A slow disk must not hold up an HTTP thread.
-    private let reader: DispatchQueue = DispatchQueue(label: "pingd.challenges")
+    /// The thread that reads, from the first challenge on; a slow disk must not hold up visitors.
+    private let reader: Mutex<LoopRemote?> = Mutex(nil)
     private let waiting: Atomic<Int> = Atomic(0)
+
+    deinit { reader.withLock { $0 }?.post { $0.stop() } }
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {
@@ -34,11 +36,13 @@ final class ChallengeFiles: Sendable {
     func serve(_ file: String, to client: StreamedExchange, otherwise missing: Response)
         -> StreamedReply
     {
-        guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit else {
+        guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit,
+            let thread = thread()
+        else {
             waiting.subtract(1, ordering: .relaxed)
             return .now(.bare(.serviceUnavailable))
         }
-        reader.async {
+        thread.post { _ in
             let found: Response? = Self.content(of: file).map {
                 Response(fields: ["Content-Type": "text/plain"], body: $0)
             }
@@ -47,6 +51,13 @@ final class ChallengeFiles: Sendable {
         }
         return .open(timeout: .seconds(10)) { event in
             if event == .overdue { client.perform(.respond(.bare(.serviceUnavailable))) }
+        }
+    }
+
+    private func thread() -> LoopRemote? {
+        reader.withLock { remote in
+            if remote == nil { remote = try? LoopThread.start(name: "challenges") { _ in } }
+            return remote
         }
     }
 

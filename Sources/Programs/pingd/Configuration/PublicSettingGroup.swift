@@ -126,7 +126,10 @@ enum PublicSettingGroup: SettingGroup {
 
     private static func directory(_ text: String) throws(SettingError) -> String {
         guard PublicCertificates.isDirectory(text) else {
-            throw SettingError("\(text.quoted) is not a directory; create it", ofTarget: true)
+            throw SettingError(
+                "\(text.quoted) is not a directory; create it, or use another path",
+                ofTarget: true
+            )
         }
         return text
     }
