@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Planned work and faults. Each action repairs what it breaks, or leaves that to systemd."""
+
+import contextlib
+import ssl
+import time
+from collections.abc import Callable, Iterator
+
+from checker import CRASH_SECONDS, SILENCE_SECONDS, Harm, Outage
+from guide import DATABASE, commands
+from hosts import NAMES, Broken, Host, expect
+from trial import Trial
+
+Action = Callable[[Trial, Host], None]
+WEBS, WORKERS = NAMES[:2], NAMES[2:]
+
+
+def forwards_of(host: Host) -> Harm:
+    return Harm.DATABASE if host.name == DATABASE else Harm.WORKER
+
+
+def all_of(host: Host) -> Harm:
+    return Harm.GATEWAY | Harm.SHOP if host.name in WEBS else forwards_of(host)
+
+
+def hold(trial: Trial, outage: Outage, notice: float = SILENCE_SECONDS) -> None:
+    """Lets a fault last: a moment, or until well after the cluster must have noticed it."""
+    outage.noticed = time.monotonic() + notice
+    is_brief = trial.chance.random() < 0.25
+    time.sleep(trial.chance.uniform(1, 5) if is_brief else notice + trial.chance.uniform(4, 10))
+    outage.repair = time.monotonic()
+
+
+def kill(trial: Trial, host: Host, unit: str, harm: Harm) -> None:
+    with trial.outage(host, harm) as outage:
+        host.run(f"systemctl kill --signal KILL --kill-whom main {unit}")
+        outage.repair = time.monotonic()
+        outage.noticed = outage.repair + CRASH_SECONDS
+        time.sleep(1)
+        expect(f"systemd to restart {unit}",
+               lambda: host.attempt(f"systemctl is-active {unit}").returncode == 0)
+
+
+def freeze(trial: Trial, host: Host, unit: str, harm: Harm) -> None:
+    with trial.outage(host, harm) as outage:
+        host.run(f"systemctl kill --signal STOP {unit}")
+        hold(trial, outage)
+        # The watchdog may have ended it.
+        host.attempt(f"systemctl kill --signal CONT {unit}")
+
+
+@contextlib.contextmanager
+def cut(trial: Trial, host: Host, peers: list[str]) -> Iterator[None]:
+    ends = [str(host.number), ",".join(str(NAMES.index(peer)) for peer in peers)]
+    for direction in (ends, ends[::-1]):
+        trial.stack.network.impair("cut", direction, "both", "drop", 0)
+    yield
+    trial.stack.network.mend("cut")
+
+
+@contextlib.contextmanager
+def edited_shop(trial: Trial, line: str) -> Iterator[None]:
+    path = trial.stack.files / "shop.py"
+    source = path.read_text()
+    path.write_text(f"{source}{line}\n")
+    yield
+    path.write_text(source)
+
+
+def shops(host: Host) -> list[str]:
+    units = host.run("systemctl list-units --plain --no-legend --state running 'shop@*'")
+    return [line.split()[0] for line in units.splitlines()]
+
+
+def deploy(trial: Trial, host: Host) -> None:
+    version = next(trial.versions)
+    host.run(commands("Deploy").replace("v2", version))
+    expect("the old version to end", lambda: shops(host) == [f"shop@{version}.service"])
+    expect("a visitor to get the new version", lambda: any(
+        request.text == f"shop {version}" for request in trial.seen.requests[-100:]))
+
+
+def deploy_what_cannot_start(trial: Trial, host: Host) -> None:
+    before = shops(host)
+    with edited_shop(trial, "import missing_module"):
+        result = host.attempt(commands("Deploy").replace("v2", next(trial.versions)))
+    if result.returncode == 0 or shops(host) != before:
+        raise Broken(f"the deploy exited with {result.returncode}, and left {shops(host)}")
+
+
+def renew_certificate(trial: Trial, host: Host) -> None:
+    trial.stack.issue_certificate()
+    host.run(commands("Renew the certificate"))
+    with trial.visitors.backends[host.name].connect().sock as connection:
+        shown = ssl.DER_cert_to_PEM_cert(connection.getpeercert(binary_form=True))
+    if shown != (trial.stack.files / "fullchain.pem").read_text():
+        raise Broken("visitors still get the old certificate")
+
+
+def reload(trial: Trial, host: Host) -> None:
+    host.run("openssl rand -hex 32 >>/etc/pingd/tokens; systemctl reload pingd")
+
+
+def rotate_keys(trial: Trial, host: Host) -> None:
+    host.run(commands("Replace the key"))
+
+
+def add_fifth_host(trial: Trial, host: Host) -> None:
+    trial.stack.add_fifth_host()
+
+
+def add_alerts(trial: Trial, host: Host) -> None:
+    host.run(commands("Get alerts"))
+
+
+def upgrade(trial: Trial, host: Host) -> None:
+    with trial.outage(host, forwards_of(host)):
+        host.run(commands("Upgrade"))
+
+
+def reboot(trial: Trial, host: Host) -> None:
+    before = shops(host)
+    with trial.outage(host, forwards_of(host)):
+        host.power_off(is_orderly=True)
+        host.boot()
+    expect(f"{before} to run again", lambda: shops(host) == before)
+
+
+def restart_worker(trial: Trial, host: Host) -> None:
+    host.run("systemctl restart worker")
+
+
+def deploy_what_fails_orders(trial: Trial, host: Host) -> None:
+    """This version passes its check, so only the responses can tell the doctor."""
+    with trial.outage(host, Harm.ORDERS):
+        with edited_shop(trial, "del NODE"):
+            deploy(trial, host)
+        time.sleep(SILENCE_SECONDS)
+        deploy(trial, host)
+
+
+def kill_node(trial: Trial, host: Host) -> None:
+    kill(trial, host, "pingd", all_of(host))
+
+
+def kill_shop(trial: Trial, host: Host) -> None:
+    kill(trial, host, shops(host)[0], Harm.SHOP)
+
+
+def kill_worker(trial: Trial, host: Host) -> None:
+    kill(trial, host, "worker", Harm.NONE)
+
+
+def freeze_node(trial: Trial, host: Host) -> None:
+    freeze(trial, host, "pingd", all_of(host))
+
+
+def freeze_shop(trial: Trial, host: Host) -> None:
+    freeze(trial, host, shops(host)[0], Harm.SHOP)
+
+
+def stop_database(trial: Trial, host: Host) -> None:
+    with trial.outage(host, Harm.DATABASE) as outage:
+        host.run("systemctl stop 'postgresql@*'")
+        hold(trial, outage, CRASH_SECONDS)
+        host.run("systemctl restart postgresql")
+
+
+def lose_power(trial: Trial, host: Host) -> None:
+    with trial.outage(host, all_of(host)) as outage:
+        trial.stack.network.add_rule("power", f"ip saddr {host.address} drop")
+        host.power_off()
+        hold(trial, outage)
+        trial.stack.network.mend("power")
+        host.boot()
+
+
+def cut_link(trial: Trial, host: Host) -> None:
+    """Cuts a link that carries requests, jobs or rows. A detour must hide that."""
+    peers = [name for name in (NAMES if host.name in WEBS else [DATABASE]) if name != host.name]
+    peer = trial.chance.choice(peers)
+    # A detour is promised only to a pair that has had a lane since both started.
+    host.run(f"pingctl rpc {peer} echo --text lane")
+    with trial.outage(host, Harm.NONE) as outage, cut(trial, host, [peer]):
+        hold(trial, outage)
+
+
+def isolate(trial: Trial, host: Host) -> None:
+    """Cuts a host off from the other members, but not from visitors."""
+    others = [name for name in NAMES if name != host.name]
+    with trial.outage(host, all_of(host) & ~Harm.GATEWAY) as outage, cut(trial, host, others):
+        hold(trial, outage)
+
+
+def lose_jobs(trial: Trial, host: Host) -> None:
+    """The planted loss: acknowledges a job without doing it."""
+    host.run("systemctl stop worker; pingctl consume orders --count 1; systemctl start worker")
+
+
+# Each action, with the hosts among which the seed draws.
+PLANNED: list[tuple[Action, list[str]]] = [
+    (deploy, WEBS), (deploy_what_cannot_start, WEBS), (renew_certificate, WEBS), (reload, NAMES),
+    (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
+    (restart_worker, WORKERS),
+]
+FAULTS: list[tuple[Action, list[str]]] = [
+    (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),
+    (kill_worker, WORKERS), (stop_database, [DATABASE]), (cut_link, WEBS), (cut_link, WORKERS[1:]),
+    *((fault, names) for fault in (kill_node, freeze_node, lose_power, isolate)
+      for names in (WEBS, WORKERS)),
+]
+# The rest of the guide, with which every run begins.
+OPENING: list[tuple[Action, str]] = [
+    (deploy, "web1"), (renew_certificate, "web2"), (rotate_keys, "web1"),
+    (add_fifth_host, "back3"), (add_alerts, "back2"),
+]

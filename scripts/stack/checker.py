@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Judges what visitors, workers and the doctor saw, by docs/api/guarantees.md.
+
+Times are seconds on the monotonic clock, as in the hosts' logs.
+"""
+
+import enum
+import math
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+# A response that takes longer has failed. Lasting faults are longer, so waiting one out fails too.
+SLOW_SECONDS = 12
+# Until checks, probes or the balancer have noticed that a process has ended, or is silent.
+CRASH_SECONDS, SILENCE_SECONDS = 3, 12
+# Until a node has examined itself after requests began to fail.
+EXAMINATION_SECONDS = 3
+
+
+@dataclass
+class Request:
+    gateway: str
+    # What a POST orders; empty for a GET.
+    item: str
+    begin: float
+    end: float = 0
+    # 0 without a response.
+    status: int = 0
+    text: str = ""
+
+    @property
+    def is_good(self) -> bool:
+        return self.status == (201 if self.item else 200)
+
+    def __str__(self) -> str:
+        return (f"{'POST ' + self.item if self.item else 'GET'} at {self.gateway} from "
+                f"{self.begin:.2f} to {self.end:.2f}: {self.status} {self.text[:120]!r}")
+
+
+@dataclass(frozen=True)
+class Examination:
+    host: str
+    begin: float
+    end: float
+    is_well: bool
+    findings: list[str]
+
+
+class Harm(enum.Flag):
+    """What an action takes away at its host, and so which failures the guarantees allow."""
+
+    NONE = 0
+    # The visitor's own node: the promise is only for "an application or another node".
+    GATEWAY = enum.auto()
+    # An instance: a POST that may have run there is not repeated. A GET is.
+    SHOP = enum.auto()
+    # The shop itself answers orders with 500, and a response is never repeated.
+    ORDERS = enum.auto()
+    # One end of forwarded connections: the worker's, or the only database's.
+    WORKER = enum.auto()
+    DATABASE = enum.auto()
+
+
+@dataclass
+class Outage:
+    host: str
+    harm: Harm
+    begin: float
+    # From then on the cluster must know, and new requests must avoid the host.
+    noticed: float = math.inf
+    # When the repair began, and when it was complete.
+    repair: float = math.inf
+    end: float = math.inf
+
+    def excuses(self, request: Request) -> bool:
+        if request.end < self.begin:
+            return False
+        if Harm.ORDERS in self.harm:
+            return bool(request.item) and request.status == 500 and request.begin < self.end
+        if request.begin > self.noticed:
+            return False
+        if Harm.GATEWAY in self.harm and request.gateway == self.host:
+            return True
+        return Harm.SHOP in self.harm and bool(request.item) and request.status in (201, 502, 504)
+
+    def excuses_job(self, host: str, time: float) -> bool:
+        is_hit = Harm.DATABASE in self.harm or (Harm.WORKER in self.harm and host == self.host)
+        return is_hit and self.begin < time < self.end + SILENCE_SECONDS
+
+
+@dataclass
+class Observations:
+    requests: list[Request] = field(default_factory=list)
+    examinations: list[Examination] = field(default_factory=list)
+    outages: list[Outage] = field(default_factory=list)
+    # The worker's host, the time, and the line of its log.
+    failed_jobs: list[tuple[str, float, str]] = field(default_factory=list)
+
+
+def unexcused_failures(seen: Observations) -> Iterator[str]:
+    for request in seen.requests:
+        has_failed = not request.is_good or request.end - request.begin > SLOW_SECONDS
+        if request.end and has_failed and not any(one.excuses(request) for one in seen.outages):
+            yield f"a request failed: {request}"
+    for host, time, line in seen.failed_jobs:
+        if not any(outage.excuses_job(host, time) for outage in seen.outages):
+            yield f"a job failed at {host} at {time:.2f}: {line}"
+
+
+def false_verdicts(seen: Observations) -> Iterator[str]:
+    failures = [request.end for request in seen.requests if request.end and not request.is_good]
+    failures += [time for _, time, _ in seen.failed_jobs]
+    span = EXAMINATION_SECONDS
+    for one in seen.examinations:
+        if not one.is_well:
+            continue
+        said = f"the doctor at {one.host} was well from {one.begin:.2f} to {one.end:.2f}"
+        periods = [(one.begin - 2 * span, one.begin - span), (one.begin - span, one.begin),
+                   (one.end, one.end + span)]
+        if all(any(begin < time < end for time in failures) for begin, end in periods):
+            yield f"{said}, while requests failed"
+        elif any(out.noticed < one.begin and one.end < out.repair for out in seen.outages):
+            yield f"{said}, during a fault"
+
+
+def wrong_rows(requests: list[Request], items: list[str]) -> Iterator[str]:
+    """The shop gives each execution of a POST a new id, so a second one makes a second row."""
+    rows = Counter(items)
+    for request in requests:
+        if request.item and request.is_good and not rows[request.item]:
+            yield f"a confirmed order has no row: {request}"
+        elif rows[request.item] > 1:
+            yield f"an order was executed twice: {request}"
+        elif rows[request.item] and request.status == 503:
+            yield f"a refused order was executed: {request}"

@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds the stack by running the commands of docs/guide.md."""
+
+import json
+import re
+import shutil
+import subprocess
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+from hosts import NAMES, SITE, Host, expect
+from network import Network
+
+REPOSITORY = Path(__file__).resolve().parents[2]
+PAGE = (REPOSITORY / "docs/guide.md").read_text()
+DATABASE = "back1"
+
+
+def blocks(heading: str) -> list[tuple[list[str], str]]:
+    """The commands of a section, each with the hosts that its first line names."""
+    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    found = re.findall(r"^# on (.*?)\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
+    return [(names.split(", "), script) for names, script in found]
+
+
+def commands(heading: str) -> str:
+    return blocks(heading)[0][1]
+
+
+def library_folders(programs: list[Path]) -> set[Path]:
+    """Where debug builds find Swift's runtime, if that is outside /usr."""
+    paths = re.findall(r"=> (/\S+)", subprocess.check_output(["ldd", *programs], text=True))
+    return {Path(path).parent for path in paths if not Path(path).resolve().is_relative_to("/usr")}
+
+
+class Stack:
+    def __init__(self, folder: Path, programs: Path, old: Path | None) -> None:
+        self.files, self.programs = folder / "srv/guide", folder / "srv/programs"
+        shutil.copytree(REPOSITORY / "docs/guide", self.files)
+        shutil.copytree(REPOSITORY / "scripts/packaging", folder / "srv/packaging")
+        self.programs.mkdir()
+        sources = {"pingctl": programs / "pingctl", "pingd-new": programs / "pingd"}
+        sources |= {"pingd-old": old} if old else {}
+        for name, source in sources.items():
+            shutil.copy(source, self.programs / name)
+        self.offer("pingd-old" if old else "pingd-new")
+        self.network = Network(len(NAMES))
+        libraries = library_folders(list(sources.values()))
+        self.hosts = {name: Host(name, self.network, folder, libraries) for name in NAMES}
+        self.webs = [host for name, host in self.hosts.items() if name.startswith("web")]
+        self.workers = [host for host in self.hosts.values() if host not in self.webs]
+        subprocess.run(["bash", "-ec", commands("Make the packages and secrets")],
+                       cwd=self.files, check=True)
+        self.credentials = {
+            "Authorization": "Bearer " + (self.files / "admin.token").read_text().strip()}
+        self.openssl("-subj", "/CN=authority", "-keyout", "trusted.key", "-out", "trusted.pem")
+        self.issue_certificate()
+
+    def offer(self, program: str) -> None:
+        """Chooses the program that the package installs from now on."""
+        (self.programs / "pingd").unlink(missing_ok=True)
+        (self.programs / "pingd").symlink_to(program)
+
+    def openssl(self, *options: str) -> None:
+        subprocess.run(["openssl", "req", "-x509", "-nodes", "-days", "90", "-newkey", "ec",
+                        "-pkeyopt", "ec_paramgen_curve:P-256", *options],
+                       cwd=self.files, check=True, capture_output=True)
+
+    def issue_certificate(self) -> None:
+        self.openssl("-subj", f"/CN={SITE}", "-addext", f"subjectAltName=DNS:{SITE}",
+                     "-addext", "basicConstraints=CA:false", "-CA", "trusted.pem",
+                     "-CAkey", "trusted.key", "-keyout", "privkey.pem", "-out", "fullchain.pem")
+
+    def follow(self, *headings: str) -> None:
+        for heading in headings:
+            for names, script in blocks(heading):
+                for name in names:
+                    self.hosts[name].run(script)
+
+    def boot(self) -> None:
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(Host.boot, self.hosts.values()))
+
+    def add_fifth_host(self) -> None:
+        self.follow("Add a fifth host")
+        self.hosts["back3"].run(commands("Start the cluster") + commands("Add the workers"))
+        self.hosts["back2"].run("pingctl wait --members 5 --timeout 60s")
+
+    def get(self, host: Host, path: str, port: int = 8946) -> Any:
+        """The JSON of a response, or an empty object if there is no good one."""
+        request = urllib.request.Request(f"http://{host.address}:{port}{path}",
+                                         headers=self.credentials)
+        try:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(request, timeout=30) as response:
+                return json.load(response)
+        except (OSError, ValueError):
+            return {}
+
+    def sql(self, statement: str) -> list[str]:
+        return self.hosts[DATABASE].run(
+            f"runuser -u postgres -- psql -At shop -c \"{statement}\"").splitlines()
+
+    def expect_monitoring(self) -> None:
+        def ask(path: str) -> Any:
+            return self.get(self.hosts["back2"], f"/api/v1/{path}", 9090).get("data", {})
+
+        expect("Prometheus to load the rules", lambda: ask("rules").get("groups"))
+        expect("Prometheus to scrape every member", lambda: set(NAMES) == {
+            series["metric"]["instance"]
+            for series in ask("query?query=max_over_time(up[1h])==1").get("result", [])})
+
+    def close(self) -> None:
+        for host in self.hosts.values():
+            host.power_off()
+            (host.folder / "log").write_text(host.journal("-o", "short-monotonic"))

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The campaign of scripts/soak --stack: the guide's shop under planned work and faults.
+
+Runs as root, in a network namespace of its own, which is the router between the hosts.
+"""
+
+import argparse
+import contextlib
+import os
+import random
+import shutil
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import earlier
+from actions import FAULTS, OPENING, PLANNED, Action, lose_jobs
+from guide import Stack
+from hosts import Broken
+from trial import Trial
+from visitors import Entrance
+
+
+def build(stack: Stack) -> Entrance:
+    stack.follow("Start the cluster", "Add the database", "Add the workers", "Publish the shop")
+    return Entrance(443, "/ready", ssl.create_default_context(cafile=stack.files / "trusted.pem"))
+
+
+def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]]:
+    """Draws rounds of all actions until the time is over; at least one action."""
+    yield from OPENING
+    if options.plant_loss:
+        yield lose_jobs, "back2"
+    chance, actions = random.Random(options.seed), PLANNED + FAULTS
+    while True:
+        for action, names in chance.sample(actions, len(actions)):
+            yield action, chance.choice(names)
+            if time.monotonic() > end:
+                return
+
+
+def run(stack: Stack, options: argparse.Namespace) -> None:
+    end = time.monotonic() + options.minutes * 60
+    stack.boot()
+    trial = Trial(stack, (earlier.build if options.upgrade_from else build)(stack), options.seed)
+    for action, name in earlier.plan(trial) if options.upgrade_from else plan(options, end):
+        print(f"{time.monotonic():.2f} {name}: {action.__name__.replace('_', ' ')}", flush=True)
+        action(trial, stack.hosts[name])
+        trial.expect_health()
+        trial.judge()
+    trial.finish()
+    stack.expect_monitoring()
+    print(f"nothing is wrong: {trial.summary()}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--programs", type=Path, required=True)
+    parser.add_argument("--minutes", type=float, required=True)
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    parser.add_argument("--upgrade-from", type=Path)
+    parser.add_argument("--plant-loss", action="store_true")
+    options = parser.parse_args()
+    print("seed", options.seed, flush=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    os.umask(0o022)
+    folder, status = Path(tempfile.mkdtemp(prefix="pingd-stack-")), 0
+    with contextlib.closing(Stack(folder, options.programs, options.upgrade_from)) as stack:
+        try:
+            run(stack, options)
+        except (Broken, subprocess.TimeoutExpired) as error:
+            print(f"BROKEN: {error}\nThe logs are {folder}/*/log", flush=True)
+            return 1
+        except KeyboardInterrupt:
+            status = 130
+    shutil.rmtree(folder)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

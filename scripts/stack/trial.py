@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The stack under load, with a doctor that examines it all the time."""
+
+import contextlib
+import itertools
+import random
+import threading
+import time
+from collections.abc import Iterable, Iterator
+
+from checker import (
+    Examination,
+    Harm,
+    Observations,
+    Outage,
+    false_verdicts,
+    unexcused_failures,
+    wrong_rows,
+)
+from guide import Stack
+from hosts import Broken, Host, expect
+from visitors import Entrance, Visitors
+
+# The findings `flapping` and `crash-loop` last for two minutes after the last fault.
+HEALING_SECONDS = 180
+SHOWN_VIOLATIONS = 8
+
+
+def refuse(violations: Iterable[str]) -> None:
+    if found := list(violations):
+        raise Broken(f"{len(found)} times:\n  " + "\n  ".join(found[:SHOWN_VIOLATIONS]))
+
+
+class Trial:
+    def __init__(self, stack: Stack, entrance: Entrance, seed: int) -> None:
+        self.stack, self.chance = stack, random.Random(seed)
+        self.versions = (f"v{number}" for number in itertools.count(2))
+        self.visitors = Visitors(stack.webs, entrance, seed)
+        self.seen = Observations(self.visitors.requests)
+        # The doctor is not asked at this host, which may not answer.
+        self.target: Host | None = None
+        threading.Thread(target=self.examine, daemon=True).start()
+        self.expect_health()
+        self.visitors.start()
+
+    def examine(self) -> None:
+        for host in itertools.cycle(self.stack.hosts.values()):
+            begin = time.monotonic()
+            if host is not self.target and (report := self.stack.get(host, "/doctor")):
+                findings = [f"{one['code']}: {one['summary']}" for one in report["findings"]
+                            if one["severity"] != "note"]
+                findings += map(str, report.get("unchecked", []))
+                self.seen.examinations.append(
+                    Examination(host.name, begin, time.monotonic(), report["ok"], findings))
+            if self.visitors.stopped.wait(0.7):
+                return
+
+    @contextlib.contextmanager
+    def outage(self, host: Host, harm: Harm) -> Iterator[Outage]:
+        outage = Outage(host.name, harm, time.monotonic())
+        self.seen.outages.append(outage)
+        self.target = host
+        yield outage
+        self.target, outage.end = None, time.monotonic()
+        outage.repair = min(outage.repair, outage.end)
+
+    def is_whole(self) -> bool:
+        """Whether each web host knows a healthy shop at both, so that one may be taken away."""
+        webs = self.stack.webs
+        return self.visitors.are_all_ready() and all(
+            len(self.stack.get(host, "/members?service=shop").get("members", [])) == len(webs)
+            for host in webs)
+
+    def expect_health(self) -> None:
+        expect("both shops", self.is_whole)
+        now, examinations = time.monotonic(), self.seen.examinations
+        try:
+            expect("the doctor to be well", lambda: any(
+                one.is_well and one.begin > now for one in examinations[-1:]), HEALING_SECONDS)
+        except Broken as error:
+            raise Broken(f"{error}: {examinations[-1:]}") from None
+
+    def judge(self) -> None:
+        now = time.monotonic()
+        expect("open requests", lambda: self.visitors.have_ended(before=now))
+        self.seen.failed_jobs = [(host.name, *line) for host in self.stack.workers
+                                 for line in host.logged(r"^pingctl: message \d+")]
+        refuse([*unexcused_failures(self.seen), *false_verdicts(self.seen)])
+
+    def finish(self) -> None:
+        """Lets the workers do the remaining jobs, and compares the rows with the orders."""
+        def violations() -> list[str]:
+            return list(wrong_rows(self.seen.requests, self.stack.sql("SELECT item FROM orders")))
+
+        self.visitors.stopped.set()
+        self.judge()
+        with contextlib.suppress(Broken):
+            expect("the last rows", lambda: not violations())
+        refuse(violations())
+
+    def summary(self) -> str:
+        requests, examinations = self.seen.requests, self.seen.examinations
+        return (f"{len(requests)} requests, "
+                f"{sum(bool(one.item) and one.is_good for one in requests)} confirmed orders; "
+                f"{sum(bool(one.end) and not one.is_good for one in requests)} requests and "
+                f"{len(self.seen.failed_jobs)} attempts at jobs failed; the doctor was well "
+                f"{sum(one.is_well for one in examinations)} of {len(examinations)} times")

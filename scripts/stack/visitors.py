@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Visitors behind a balancer that follows the readiness path, and never repeats a request."""
+
+import http.client
+import itertools
+import random
+import select
+import socket
+import ssl
+import threading
+import time
+from dataclasses import dataclass, field
+
+from checker import Request
+from hosts import SITE, Host
+
+REQUESTS_A_SECOND, SHARE_OF_ORDERS = 12, 0.25
+CHECK_SECONDS, CONNECT_SECONDS, RESPONSE_SECONDS = 1, 3, 60
+NO_RESPONSE = (OSError, http.client.HTTPException)
+
+
+@dataclass(frozen=True)
+class Entrance:
+    """Where a web host serves the shop."""
+
+    port: int
+    ready_path: str
+    tls: ssl.SSLContext | None = None
+    prefix: str = ""
+    headers: dict[str, str] = field(default_factory=dict)
+
+
+class Backend:
+    """A web host as the balancer sees it."""
+
+    def __init__(self, host: Host, entrance: Entrance) -> None:
+        self.host, self.entrance = host, entrance
+        self.is_ready, self.is_enabled = False, True
+        self.idle: list[http.client.HTTPConnection] = []
+        self.lock = threading.Lock()
+
+    def connect(self) -> http.client.HTTPConnection:
+        tls, port = self.entrance.tls, self.entrance.port
+        connection = http.client.HTTPConnection(SITE if tls else self.host.address, port)
+        plain = socket.create_connection((self.host.address, port), CONNECT_SECONDS)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        connection.sock = tls.wrap_socket(plain, server_hostname=SITE) if tls else plain
+        return connection
+
+    def take(self) -> http.client.HTTPConnection:
+        with self.lock:
+            while self.idle:
+                connection = self.idle.pop(0)
+                if not select.select([connection.sock], [], [], 0)[0]:
+                    return connection
+                connection.close()
+        return self.connect()
+
+    def check(self) -> None:
+        try:
+            connection = self.connect()
+            connection.request("GET", self.entrance.ready_path, headers={"Connection": "close"})
+            with connection.getresponse() as response:
+                self.is_ready = response.status == 200
+        except NO_RESPONSE:
+            self.is_ready = False
+        if not self.is_ready:
+            with self.lock:
+                self.idle.clear()
+
+    def send(self, request: Request, pause: float) -> None:
+        """An order pauses before its body, so that faults meet requests that are open."""
+        connection, entrance = self.take(), self.entrance
+        connection.sock.settimeout(RESPONSE_SECONDS)
+        if request.item:
+            body = f"item={request.item}".encode()
+            connection.request("POST", entrance.prefix + "/orders", headers=entrance.headers | {
+                "Content-Type": "application/x-www-form-urlencoded",
+                "Content-Length": str(len(body))})
+            time.sleep(pause)
+            connection.send(body)
+        else:
+            connection.request("GET", entrance.prefix + "/", headers=entrance.headers)
+        response = connection.getresponse()
+        request.text, request.status = response.read().decode().strip(), response.status
+        if not response.will_close and self.is_ready:
+            with self.lock:
+                self.idle.append(connection)
+
+
+class Visitors:
+    """Requests come at a steady rate, however long the earlier ones take."""
+
+    def __init__(self, hosts: list[Host], entrance: Entrance, seed: int) -> None:
+        self.backends = {host.name: Backend(host, entrance) for host in hosts}
+        self.requests: list[Request] = []
+        self.chance, self.stopped = random.Random(seed), threading.Event()
+        for backend in self.backends.values():
+            threading.Thread(target=self.watch, args=(backend,), daemon=True).start()
+
+    def are_all_ready(self) -> bool:
+        return all(backend.is_ready for backend in self.backends.values())
+
+    def have_ended(self, before: float) -> bool:
+        return all(request.end for request in self.requests if request.begin < before)
+
+    def start(self) -> None:
+        threading.Thread(target=self.arrive, daemon=True).start()
+
+    def watch(self, backend: Backend) -> None:
+        while not self.stopped.is_set():
+            backend.check()
+            time.sleep(CHECK_SECONDS)
+
+    def arrive(self) -> None:
+        for number in itertools.count():
+            if self.stopped.wait(self.chance.expovariate(REQUESTS_A_SECOND)):
+                return
+            enabled = [backend for backend in self.backends.values() if backend.is_enabled]
+            backend = self.chance.choice([one for one in enabled if one.is_ready] or enabled)
+            item = f"item{number}" if self.chance.random() < SHARE_OF_ORDERS else ""
+            request = Request(backend.host.name, item, time.monotonic())
+            self.requests.append(request)
+            threading.Thread(target=self.visit, daemon=True,
+                             args=(backend, request, self.chance.uniform(0, 0.2))).start()
+
+    def visit(self, backend: Backend, request: Request, pause: float) -> None:
+        try:
+            backend.send(request, pause)
+        except NO_RESPONSE as error:
+            request.text = repr(error)
+        request.end = time.monotonic()
