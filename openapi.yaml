@@ -4482,7 +4482,8 @@ components:
           type: boolean
           description: >-
             With `durable` and `owner`: if the owner dies or leaves before it has confirmed the
-            message, send it to the next owner. Both may then have it.
+            message, send it to the next owner. Both may then have it. The message is accepted also
+            while all candidates are away.
         key:
           type: string
           description: 'The payload is `{"key":…,"value":…}`, in Go''s formatting.'

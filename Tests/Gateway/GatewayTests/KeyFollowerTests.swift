@@ -32,7 +32,7 @@ import Testing
 
     private func set(node2: Member.State, node3: Member.State, node4: Member.State) {
         let workers = zip(["node2", "node3", "node4"], [node2, node3, node4]).map {
-            Member($0, $1, meta: #"{"pingd.svc":"job:tfit000000"}"#)
+            Member($0, $1, meta: #"{"pingd.svc":"job:tfit000000","role":"worker"}"#)
         }
         let delegate = node.script.withLock { script in
             script.snapshot = MemberSnapshot(
@@ -106,6 +106,29 @@ import Testing
             set(node2: .alive, node3: .dead, node4: .dead)
             try eventually("the delivery") { try copy(of: id, served) == "node2 delivered" }
             #expect(journal.statistics.outboxBytes == 0)
+        }
+    }
+
+    @Test(
+        arguments: [#""service":"job""#, #""meta":{"role":"worker"}"#],
+        ["/send", "/send/batch"]
+    )
+    func `a message is accepted while all candidates are away`(choice: String, path: String)
+        async throws
+    {
+        try await served { served, journal in
+            func status(_ choice: String, follow: Bool) throws -> Int {
+                let line =
+                    #"{"owner":"user-42",\#(choice),"durable":true,"follow":\#(follow),"text":"x"}"#
+                if path == "/send" { return try served.post(line).status }
+                return try served.open("POST \(path)", body: Array(line.utf8)).lastResponse().status
+            }
+            set(node2: .left, node3: .dead, node4: .dead)
+            #expect(try status(choice, follow: false) == 503)
+            #expect(try status(#""meta":{"role":"mistyped"}"#, follow: true) == 503)
+            #expect(try status(choice, follow: true) == 202)
+            set(node2: .alive, node3: .dead, node4: .dead)
+            try eventually("the delivery") { journal.statistics.outboxMessages == 0 }
         }
     }
 

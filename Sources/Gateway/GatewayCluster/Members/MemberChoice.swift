@@ -121,6 +121,23 @@ package struct MemberChoice: Equatable, Sendable {
         return found.healthy.memberNames.compactMap(snapshot.member).filter(filter.includes)
     }
 
+    /// Returns the owner of the key; if no candidate is left, its owner among those that are away.
+    ///
+    /// A message that follows its key waits under that name, and moves to the first that returns.
+    package func lastOwner(by access: NodeAccess) throws(Problem) -> [String] {
+        do throws(Problem) {
+            return try members(by: access)
+        } catch {
+            var known: [Member] = try access.roster.complete().members
+            if let service {
+                known = try access.roster.services().service(named: service).instances.map(\.member)
+            }
+            let away: [Member] = known.filter { !$0.isPresent && filter.includes($0) }
+            guard let key, !away.isEmpty else { throw error }
+            return Ownership(of: key).owners(1, among: away).map(\.name)
+        }
+    }
+
     /// Why no member is chosen, although the service has a healthy instance.
     var noCandidate: Problem {
         if let service { return .noInstanceWithTags(service) }

@@ -104,19 +104,20 @@ struct BatchRequest: Sendable {
     func messages(by access: NodeAccess) throws(Problem) -> [BatchMessage] {
         var messages: [BatchMessage] = []
         messages.reserveCapacity(lines.count)
-        var previous: (named: SendRecipients, members: Recipients)?
+        var previous: (named: SendRecipients, follows: Bool, members: Recipients)?
         var comparisons = 0
         for index in lines.indices {
             do throws(Problem) {
                 let recipients: SendRecipients = lines[index].recipients
+                let follows: Bool = lines[index].followedChoice != nil
                 let members: Recipients
                 if !recipients.isLookedUp {
                     members = try recipients.members(by: access)
-                } else if let previous, recipients == previous.named {
+                } else if let previous, recipients == previous.named, follows == previous.follows {
                     members = previous.members
                 } else {
-                    members = try recipients.members(by: access)
-                    previous = (recipients, members)
+                    members = try recipients.members(by: access, following: follows)
+                    previous = (recipients, follows, members)
                     comparisons += access.node.snapshot.members.count
                     guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
                 }

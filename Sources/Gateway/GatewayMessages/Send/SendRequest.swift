@@ -252,7 +252,7 @@ struct SendRequest {
 
     /// Returns the order for the node; chosen members are looked up now.
     func order(by access: NodeAccess) throws(Problem) -> SendOrder {
-        let members = try recipients.members(by: access)
+        let members = try recipients.members(by: access, following: follows)
         if wait == .delivered, !durable {
             try members.requireConfirmation(ofBytes: payload.count, by: access)
         }
@@ -272,11 +272,12 @@ enum SendRecipients: Equatable {
     indirect case chosen(MemberChoice)
 
     /// Looks up the chosen members.
-    func members(by access: NodeAccess) throws(Problem) -> Recipients {
+    func members(by access: NodeAccess, following: Bool = false) throws(Problem) -> Recipients {
         switch self {
         case .members(let recipients):
             if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
             return recipients
+        case .chosen(let choice) where following: return .named(try choice.lastOwner(by: access))
         case .chosen(let choice): return .named(try choice.members(by: access))
         }
     }
