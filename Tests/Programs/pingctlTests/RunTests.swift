@@ -65,6 +65,21 @@ import Testing
         }
     }
 
+    @Test func `a service manager hears that the command is ready once it serves`() throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let path: String = Temporary.path()
+        let manager = try TestSocket(SOCK_DGRAM, boundTo: "unix:" + path)
+        manager.setTimeout(.waitLimit)
+        let command: String = script("${NOTIFY_SOCKET:-v1}")
+        _ = try TestProgram("pingctl").start(
+            ["run", "--service", "api", "--url", node.url, "--", "sh", "-c", command],
+            environment: Self.path.merging(["APPLICATION": Self.application, "NOTIFY_SOCKET": path])
+            { $1 }
+        )
+        #expect(try manager.receive() == Array("READY=1".utf8))
+        #expect(try node.ask("GET /services/api/proxy/").body == "v1")
+    }
+
     @Test(arguments: [("exit 7", 7), ("kill -9 $$", 137)] as [(String, Int32)])
     func `the command gets a port, gives its exit code, and leaves nothing`(
         end: String,

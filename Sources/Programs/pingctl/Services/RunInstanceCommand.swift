@@ -18,7 +18,8 @@ struct RunInstanceCommand: GatewayCommand {
 
             With --replace, the node's older instances drain once this one is healthy, and their \
             pingctl run ends with exit code 0. A command that is not healthy after --wait replaces \
-            nothing and is stopped; the exit code is 1.
+            nothing and is stopped; the exit code is 1. A systemd unit with Type=notify has \
+            started once the command is healthy.
 
             Ctrl-C or SIGTERM drains the instance, and then sends the command SIGTERM. A second \
             one kills it at once. The exit code is the command's, or 0 if that SIGTERM ended it.
@@ -126,6 +127,8 @@ struct RunInstanceCommand: GatewayCommand {
         var variables: [String: String] = session.environment
         variables["PORT"] = "\(address.port)"
         variables["PINGCTL_INSTANCE"] = "\(registration.name)"
+        // pingctl speaks for the unit; gunicorn would say "ready" before it has loaded its code.
+        variables[NotificationSocket.variable] = nil
         let words: [String] = command.map { $0.replacing("{port}", with: "\(address.port)") }
         let server: ServerProcess
         do {
@@ -135,7 +138,8 @@ struct RunInstanceCommand: GatewayCommand {
             session.console.complain(CommandRun.sentence(of: error, command[0]))
             return .usage
         }
-        let reason: StopReason = supervise(server, &registration, node.pool)
+        let manager: NotificationSocket? = NotificationSocket(session.environment)
+        let reason: StopReason = supervise(server, &registration, node.pool, notifying: manager)
         registration.remove()
         let (ending, wasKilled) = server.stop(within: killAfter)
         if wasKilled {
@@ -169,11 +173,14 @@ struct RunInstanceCommand: GatewayCommand {
     private func supervise(
         _ server: ServerProcess,
         _ registration: inout RunRegistration,
-        _ pool: TransferPool
+        _ pool: TransferPool,
+        notifying manager: NotificationSocket?
     ) -> StopReason {
+        var waiting: NotificationSocket? = manager
         do throws(PingctlError) {
             while !Signals.haveInterrupted {
                 if server.hasEnded() { return .ended }
+                if registration.hasServed { waiting.take()?.notify(["READY=1"]) }
                 if registration.nextDeadline > .now {
                     try pool.turn(until: registration.nextDeadline)
                 } else if let reason = try registration.renew() {

@@ -9,20 +9,19 @@ import Reactor
 struct Supervisor: Sendable {
     /// How often the manager must hear from the watchdog; `nil` if it has none.
     let watchdogPeriod: Duration?
-    private let address: String?
+    private let socket: NotificationSocket?
 
     /// Reads `NOTIFY_SOCKET`, `WATCHDOG_USEC` and `WATCHDOG_PID`; without a socket nothing is sent.
     init(_ environment: [String: String], process: Int32 = getpid()) {
-        let path = environment["NOTIFY_SOCKET", default: ""]
-        address = path.hasPrefix("/") || path.hasPrefix("@") ? path : nil
+        socket = NotificationSocket(environment)
         let supervised = environment["WATCHDOG_PID"].map { Int32($0) == process } ?? true
         let microseconds = environment["WATCHDOG_USEC"].flatMap { Int64($0) } ?? 0
         watchdogPeriod =
-            address != nil && supervised && microseconds > 0
+            socket != nil && supervised && microseconds > 0
             ? .microseconds(microseconds) : nil
     }
 
-    var isThere: Bool { address != nil }
+    var isThere: Bool { socket != nil }
 
     func ready(_ status: String) { notify(["READY=1", "STATUS=\(status)"]) }
 
@@ -43,38 +42,7 @@ struct Supervisor: Sendable {
 
     func alive() { notify(["WATCHDOG=1"]) }
 
-    /// Sends one datagram, and drops it if the manager does not read for a second.
-    private func notify(_ lines: [String]) {
-        guard let address else { return }
-        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
-        guard descriptor >= 0 else { return }
-        defer { close(descriptor) }
-        guard let (found, length) = Self.socketName(address) else { return }
-        var name = found
-        let isConnected = withUnsafePointer(to: &name) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) }
-        }
-        guard isConnected == 0 else { return }
-        // A connected socket is writable as soon as the queue of the manager has room.
-        var room = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-        poll(&room, 1, 1_000)
-        let text = Array(lines.joined(separator: "\n").utf8)
-        _ = send(descriptor, text, text.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
-    }
-
-    /// Converts a path, or a name behind `@` that is not in the file system (unix(7)).
-    private static func socketName(_ address: String) -> (sockaddr_un, socklen_t)? {
-        var name = sockaddr_un()
-        name.sun_family = sa_family_t(AF_UNIX)
-        var bytes = Array(address.utf8)
-        let isAbstract = bytes.first == UInt8(ascii: "@")
-        if isAbstract { bytes[0] = 0 }
-        let start = MemoryLayout<sockaddr_un>.offset(of: \.sun_path) ?? 2
-        let room = MemoryLayout<sockaddr_un>.size - start
-        guard bytes.count < room else { return nil }
-        withUnsafeMutableBytes(of: &name) { $0[start...].copyBytes(from: bytes) }
-        return (name, socklen_t(start + bytes.count + (isAbstract ? 0 : 1)))
-    }
+    private func notify(_ lines: [String]) { socket?.notify(lines) }
 }
 
 /// Notifies the service manager as long as every working thread responds.

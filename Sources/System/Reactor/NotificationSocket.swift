@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CLinux
+import Glibc
+
+/// The socket at which a service manager hears of the state of this process (sd_notify(3)).
+package struct NotificationSocket: Sendable {
+    /// The environment variable with the address.
+    package static let variable: String = "NOTIFY_SOCKET"
+
+    private let address: String
+
+    /// `nil` if the environment names no socket.
+    package init?(_ environment: [String: String]) {
+        address = environment[Self.variable, default: ""]
+        guard address.hasPrefix("/") || address.hasPrefix("@") else { return nil }
+    }
+
+    /// Sends one datagram, and drops it if the manager does not read for a second.
+    package func notify(_ lines: [String]) {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
+        guard descriptor >= 0 else { return }
+        defer { close(descriptor) }
+        guard let (found, length) = Self.socketName(address) else { return }
+        var name = found
+        let isConnected = withUnsafePointer(to: &name) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) }
+        }
+        guard isConnected == 0 else { return }
+        // A connected socket is writable as soon as the queue of the manager has room.
+        var room = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        poll(&room, 1, 1_000)
+        let text = Array(lines.joined(separator: "\n").utf8)
+        _ = send(descriptor, text, text.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
+    }
+
+    /// Converts a path, or a name behind `@` that is not in the file system (unix(7)).
+    private static func socketName(_ address: String) -> (sockaddr_un, socklen_t)? {
+        var name = sockaddr_un()
+        name.sun_family = sa_family_t(AF_UNIX)
+        var bytes = Array(address.utf8)
+        let isAbstract = bytes.first == UInt8(ascii: "@")
+        if isAbstract { bytes[0] = 0 }
+        let start = MemoryLayout<sockaddr_un>.offset(of: \.sun_path) ?? 2
+        let room = MemoryLayout<sockaddr_un>.size - start
+        guard bytes.count < room else { return nil }
+        withUnsafeMutableBytes(of: &name) { $0[start...].copyBytes(from: bytes) }
+        return (name, socklen_t(start + bytes.count + (isAbstract ? 0 : 1)))
+    }
+}
