@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The checker fails on what it is there to find."""
+
+import unittest
+
+from checker import (
+    Examination,
+    Harm,
+    Observations,
+    Outage,
+    Request,
+    false_verdicts,
+    unexcused_failures,
+    wrong_rows,
+)
+
+OUTAGE = Outage("web1", Harm.GATEWAY | Harm.SHOP, begin=100, noticed=110, repair=130, end=135)
+
+
+class CheckerTests(unittest.TestCase):
+    def test_a_fault_excuses_only_what_the_guarantees_name(self) -> None:
+        for request, is_excused in [
+            (Request("web1", "", 99, 101), True),
+            (Request("web2", "tea", 101, 105, 502), True),
+            (Request("web2", "", 101, 105, 502), False),
+            (Request("web2", "", 101, 131, 200), False),
+            (Request("web2", "tea", 101, 105, 503), False),
+            (Request("web2", "tea", 111, 112, 502), False),
+            (Request("web1", "tea", 98, 99, 502), False),
+        ]:
+            found = any(unexcused_failures(Observations([request], outages=[OUTAGE])))
+            self.assertNotEqual(found, is_excused, request)
+
+    def test_a_fault_at_a_web_host_excuses_no_job(self) -> None:
+        seen = Observations(outages=[OUTAGE], failed_jobs=[("back2", 105, "exit code 2")])
+        self.assertTrue(any(unexcused_failures(seen)))
+
+    def test_the_doctor_must_not_be_well_during_failures_or_a_fault(self) -> None:
+        well = [Examination("web2", 120, 121, True, [])]
+        failures = [Request("web1", "", time, time, 500) for time in (115, 119, 122)]
+        self.assertTrue(any(false_verdicts(Observations(failures, well))))
+        self.assertTrue(any(false_verdicts(Observations([], well, [OUTAGE]))))
+        self.assertFalse(any(false_verdicts(Observations(failures[:2], well))))
+
+    def test_an_order_has_the_rows_that_its_status_promises(self) -> None:
+        for status, allowed in [(201, [1]), (502, [0, 1]), (503, [0])]:
+            order = [Request("web1", "tea", 1, 2, status)]
+            passed = [rows for rows in range(3) if not any(wrong_rows(order, ["tea"] * rows))]
+            self.assertEqual(passed, allowed, status)
+
+
+if __name__ == "__main__":
+    unittest.main()
