@@ -38,6 +38,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case serviceDown = "service-down"
     case instanceFailing = "instance-failing"
     case instanceFlapping = "instance-flapping"
+    case instanceExpired = "instance-expired"
     case requestsFailing = "requests-failing"
     case checkRedirected = "check-redirected"
     case newAddressFailing = "new-address-failing"
@@ -169,7 +170,7 @@ extension FindingCode {
         case .linkBroken: Row(.warning, from: [.outside])
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
-        case .instanceFlapping, .requestsFailing: Row(.warning)
+        case .instanceFlapping, .instanceExpired, .requestsFailing: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -29,6 +29,8 @@ package struct TrafficFacts: Sendable {
     /// By the name of the service.
     package var failures: [String: [Failures]] = [:]
     package var flaps: [Flap] = []
+    /// The ids of own instances whose registration has expired, by service.
+    package var expired: [String: String] = [:]
 
     package init() {}
 }
@@ -46,7 +48,8 @@ struct TrafficRules {
     var own: [FindingBody] {
         let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
-        return first(failing) + first(flaps.map(flapping))
+        let lost: [FindingBody] = node.traffic.expired.sorted { $0.key < $1.key }.map(expired)
+        return first(failing) + first(flaps.map(flapping)) + first(lost)
     }
 
     /// The flapping instances of those members that have not reported any themselves.
@@ -100,6 +103,17 @@ struct TrafficRules {
         } else {
             "Read the application's log; pingctl services \(service) compares the instances."
         }
+    }
+
+    private func expired(_ service: String, _ id: String) -> FindingBody {
+        FindingBody(
+            .instanceExpired,
+            of: node.name,
+            about: service,
+            "The service \(service) has lost its instance \(id) at \(node.name), because the "
+                + "registration was not renewed.",
+            advice: "Start it again; the program that registered it hangs or was killed."
+        )
     }
 
     private func flapping(_ flap: TrafficFacts.Flap) -> FindingBody {

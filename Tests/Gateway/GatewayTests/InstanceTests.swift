@@ -214,6 +214,15 @@ extension Station {
         #expect(try node.lacks("c") && node.put("c", url).body.contains("--service-register"))
     }
 
+    @Test func `an instance that has expired is reported until another comes`() async throws {
+        let url = try Version("a").url
+        let node = try await Station.start("web1").configure()
+        try node.put("a", url, #","ttl":"1s""#)
+        try eventually { try node.served.ask("GET /status").body.contains("instance-expired") }
+        try node.put("b", url)
+        try eventually { try !node.served.ask("GET /status").body.contains("instance-expired") }
+    }
+
     @Test func `a registration reaches only what the settings allow`() async throws {
         let url = try Version("a").url
         let node = try await Station.start("web1").configure(["default": url])

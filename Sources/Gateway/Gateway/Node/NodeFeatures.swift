@@ -125,6 +125,7 @@ final class NodeFeatures: Sendable {
             outbox,
             counts: counts,
             monitor: monitor,
+            services: localServices,
             settings
         )
     }

@@ -24,6 +24,7 @@ package struct DiagnosisRoutes: Sendable {
         _ outbox: Outbox?,
         counts: NamedCounts,
         monitor: RequestMonitor,
+        services: LocalServices,
         _ settings: GatewaySettings
     ) {
         interval = settings.examinationInterval
@@ -36,7 +37,8 @@ package struct DiagnosisRoutes: Sendable {
             outbox: outbox,
             counts: counts,
             recent: RecentCounts(),
-            monitor: monitor
+            monitor: monitor,
+            services: services
         )
         trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)

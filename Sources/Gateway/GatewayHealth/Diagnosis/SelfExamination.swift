@@ -62,6 +62,7 @@ struct SelfExamination: Sendable {
     let counts: NamedCounts
     let recent: RecentCounts
     let monitor: RequestMonitor
+    let services: LocalServices
 
     func examine() async throws(Problem) -> Result {
         guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
@@ -94,6 +95,7 @@ struct SelfExamination: Sendable {
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
+        figures.traffic.expired = services.expired
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         return Result(

@@ -9,6 +9,7 @@ import ServiceRouting
 /// The instances of this node, and the rules by which they come, replace each other, and go.
 struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
+    private(set) var expired: ExpiredInstances = ExpiredInstances()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
@@ -142,6 +143,8 @@ struct InstanceTable: Sendable {
         try factory.settings.checkRegistration(of: registration.definition)
         try define(registration.definition, registration, after: [], factory)
         guard var instance = self[name] else { return }
+        if former == nil { expired.forget(name.service) }
+        instance.registered = (former?.registered?.first ?? now, now)
         instance.expiry = registration.timeToLive.map { now + $0 }
         instance.isReplacing =
             (registration.replaces || registration.replacesSettings) && instance.replacedBy == nil
@@ -208,6 +211,7 @@ struct InstanceTable: Sendable {
         for instance in all {
             if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
             guard let expiry = instance.expiry, expiry <= now else { continue }
+            expired.note(instance, among: instances(of: instance.name.service), at: now)
             remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
         }
         for instance in all where instance.isReplacing && instance.isConfirmed {

@@ -41,6 +41,8 @@ struct LocalInstance: Sendable {
     /// Whether the settings no longer have the instance, which serves until another is healthy.
     var isOutgoing: Bool = false
     var expiry: Instant?
+    /// When a client registered the instance, and when it last renewed that.
+    var registered: (first: Instant, last: Instant)?
     /// The applications of former addresses, until their last request.
     private var former: [Application] = []
     /// `state` as it was last announced, and since when it holds.
