@@ -4,8 +4,8 @@ alerting:
   alertmanagers: [{static_configs: [{targets: ["127.0.0.1:9093"]}]}]
 scrape_configs:
   - job_name: pingd
-    authorization: {credentials_file: /etc/prometheus/metrics.token}
+    authorization: {type: Bearer, credentials_file: /etc/prometheus/metrics.token}
     http_sd_configs:
       - url: http://127.0.0.1:8946/sd/prometheus
-        authorization: {credentials_file: /etc/prometheus/metrics.token}
+        authorization: {type: Bearer, credentials_file: /etc/prometheus/metrics.token}
     relabel_configs: [{source_labels: [__meta_pingd_name], target_label: instance}]

@@ -92,7 +92,8 @@ def renew_certificate(trial: Trial, host: Host) -> None:
     trial.stack.issue_certificate()
     host.run(commands("Renew the certificate"))
     with trial.visitors.backends[host.name].connect().sock as connection:
-        shown = ssl.DER_cert_to_PEM_cert(connection.getpeercert(binary_form=True))
+        assert isinstance(connection, ssl.SSLSocket)
+        shown = ssl.DER_cert_to_PEM_cert(connection.getpeercert(binary_form=True) or b"")
     if shown != (trial.stack.files / "fullchain.pem").read_text():
         raise Broken("visitors still get the old certificate")
 
@@ -209,6 +210,7 @@ FAULTS: list[tuple[Action, list[str]]] = [
     *((fault, names) for fault in (kill_node, freeze_node, lose_power, isolate)
       for names in (WEBS, WORKERS)),
 ]
+ACTIONS = PLANNED + FAULTS
 # The rest of the guide, with which every run begins.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (renew_certificate, "web2"), (rotate_keys, "web1"),

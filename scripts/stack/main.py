@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import earlier
-from actions import FAULTS, OPENING, PLANNED, Action, lose_jobs
+from actions import ACTIONS, OPENING, Action, lose_jobs
 from guide import Stack
 from hosts import Broken
 from trial import Trial
@@ -36,7 +36,8 @@ def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]
     yield from OPENING
     if options.plant_loss:
         yield lose_jobs, "back2"
-    chance, actions = random.Random(options.seed), PLANNED + FAULTS
+    chance = random.Random(options.seed)
+    actions = [one for one in ACTIONS if not options.only or one[0].__name__ in options.only]
     while True:
         for action, names in chance.sample(actions, len(actions)):
             yield action, chance.choice(names)
@@ -49,7 +50,7 @@ def run(stack: Stack, options: argparse.Namespace) -> None:
     stack.boot()
     trial = Trial(stack, (earlier.build if options.upgrade_from else build)(stack), options.seed)
     for action, name in earlier.plan(trial) if options.upgrade_from else plan(options, end):
-        print(f"{time.monotonic():.2f} {name}: {action.__name__.replace('_', ' ')}", flush=True)
+        print(f"{time.monotonic():.2f} {name}: {action.__name__}", flush=True)
         action(trial, stack.hosts[name])
         trial.expect_health()
         trial.judge()
@@ -65,6 +66,8 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     parser.add_argument("--upgrade-from", type=Path)
     parser.add_argument("--plant-loss", action="store_true")
+    parser.add_argument("--only", action="append",
+                        choices=sorted({action.__name__ for action, _ in ACTIONS}))
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
