@@ -191,6 +191,11 @@ def isolate(trial: Trial, host: Host) -> None:
     others = [name for name in NAMES if name != host.name]
     with trial.outage(host, all_of(host) & ~Harm.GATEWAY) as outage, cut(trial, host, others):
         hold(trial, outage)
+        if host.name in WEBS:
+            # It must take orders also when it knows no living worker.
+            expect("the host to give up the others", lambda: len(others) == len(
+                trial.stack.get(host, "/members?state=dead").get("members", [])))
+            time.sleep(CRASH_SECONDS)
 
 
 def lose_jobs(trial: Trial, host: Host) -> None:

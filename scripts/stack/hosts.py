@@ -22,7 +22,9 @@ STEP_SECONDS = 120
 COPIED_FROM_ETC = ["alternatives", "ld.so.cache", "login.defs", "os-release", "pam.d", "security"]
 MASKED_UNITS = ["console-getty", "ldconfig", "systemd-firstboot", "systemd-logind"]
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/var/admin", "LANG": "C.UTF-8",
-               "CURL_CA_BUNDLE": "/srv/guide/trusted.pem"}
+               "CURL_CA_BUNDLE": "/srv/guide/trusted.pem",
+               # With cgroup v1, systemd in a container can miss the end of a unit's last process.
+               "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}
 
 
 class Broken(Exception):
