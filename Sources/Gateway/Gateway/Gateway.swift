@@ -190,6 +190,11 @@ package final class Gateway: Sendable {
         for server in servers { await server.turned() }
     }
 
+    /// Waits for the bodies of visitors' requests, which need the node to be a member.
+    package func finishUploads(until end: ContinuousClock.Instant) async {
+        await core.node?.relay.finishUploads(until: end)
+    }
+
     /// Has clients open a new connection for each further request, before the node leaves.
     package func announceEnd() { for server in servers { server.closeAfterResponses() } }
 

@@ -155,6 +155,26 @@ import Testing
         #expect(try front.process.ask("GET /services/api/proxy/").status == 403)
     }
 
+    @Test func `a token that deploys a service operates nothing else`() throws {
+        let (url, tokens) = (try application().url, try TemporaryFile("secret read deploy=api"))
+        let node = try ReloadedNode(
+            "n",
+            "service: api=\(url),admin=\(url)\nhttp-token-file: \(tokens.path)"
+        )
+        func status(_ line: String) throws -> Int {
+            let client = try TestConnection(node.process.httpAddress)
+            try client.send(
+                "\(line) HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer secret\r\n\r\n"
+            )
+            return try client.response().status
+        }
+        try eventually { try status("POST /services/api/drain") == 200 }
+        #expect(try status("GET /members") == 200)
+        for line in ["POST /services/admin/drain", "GET /services/api/proxy/", "GET /keys"] {
+            #expect(try status(line) == 403, "\(line)")
+        }
+    }
+
     @Test func `a token for a service reaches nothing else`() throws {
         let (url, tokens) = (try application().url, try TemporaryFile("secret service=API, shop"))
         let node = try ReloadedNode(

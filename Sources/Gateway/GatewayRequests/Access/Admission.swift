@@ -155,7 +155,8 @@ package final class AccessPolicy: Sendable {
                 guard requestedService(head).map(token.services.contains) == true else {
                     return .notPermitted(beyond: token.services)
                 }
-            } else if let permission, !token.permissions.contains(permission) {
+            } else if let permission, !token.permissions.contains(permission), !token.deploys(head)
+            {
                 return .notPermitted(permission, isTokenAtFault: true)
             }
         }

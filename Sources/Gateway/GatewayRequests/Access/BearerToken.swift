@@ -2,6 +2,7 @@
 
 import HTTPServer
 import JSONText
+import TextForms
 
 /// A secret that clients send (RFC 6750 §2.1), and what it permits them to do.
 package struct BearerToken: Equatable, Sendable {
@@ -9,6 +10,8 @@ package struct BearerToken: Equatable, Sendable {
     package let permissions: Set<Permission>
     /// The services that a token without permissions reaches, in lower case.
     private(set) var services: Set<String> = []
+    /// The services whose instances it may register, drain and remove without `operate`.
+    package var deployed: Set<String> = []
 
     package init(_ secret: [UInt8], for permissions: Set<Permission> = Set(Permission.allCases)) {
         self.secret = secret
@@ -28,6 +31,13 @@ package struct BearerToken: Equatable, Sendable {
 
     /// Whether these `Authorization` fields are exactly one that shows the secret.
     func matches(_ fields: [String]) -> Bool { [self].shown(in: fields) != nil }
+
+    /// Whether the request shows or changes the instances of one of `deployed`.
+    func deploys(_ head: RequestHeadInfo) -> Bool {
+        let path: [String] = head.path.parts(separatedBy: "/", atMost: 4)
+        return head.group != .send && path.count > 2 && path[1] == "services"
+            && deployed.contains(path[2].lowercased())
+    }
 
     /// Compares in constant time: the duration reveals only the length of the candidate.
     fileprivate func isSecret(_ candidate: ArraySlice<UInt8>) -> Bool {

@@ -119,6 +119,14 @@ final class ProxyIngress: Sendable {
 
     func receive(_ event: StreamedEvent) { change { $0.receive(event) } }
 
+    /// Takes over from an `Upload`, which has asked the client for `wanted` more bytes.
+    func receive(collected content: [UInt8], wanted: Int) {
+        change { state in
+            state.wanted += content.count + wanted
+            state.receive(StreamedEvent.content(content))
+        }
+    }
+
     /// Ignores the late events of a call that was given up.
     func receive(_ event: CallEvent, inRound round: Int = 0) {
         change { if $0.round == round { $0.receive(event) } }

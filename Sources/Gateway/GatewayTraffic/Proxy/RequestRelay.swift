@@ -12,6 +12,8 @@ import ServiceRouting
 protocol RelayFront: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String? { get }
+    /// Whether clients may be slow, so that a request waits here for its body.
+    var collectsUploads: Bool { get }
 
     /// The head for the application; throws if the request must not be relayed.
     func head(of request: Request) throws(Problem) -> RelayedRequest
@@ -24,6 +26,7 @@ protocol RelayFront: Sendable {
 
 extension RelayFront {
     var forwardedClient: String? { nil }
+    var collectsUploads: Bool { false }
 }
 
 /// Begins the requests of all listeners to applications.
@@ -34,12 +37,23 @@ package final class RequestRelay: Sendable {
         case service(ServiceName)
     }
 
+    /// A request that is accepted, and has no instance yet.
+    private struct Order: Sendable {
+        let head: RelayedRequest
+        let key: String?
+        let destination: Destination
+        let front: any RelayFront
+        let client: StreamedExchange
+        let record: RequestRecord
+    }
+
     let access: NodeAccess
     let traffic: ServiceTraffic
     let streams: StreamLimit
     let context: ProxyIngress.Context
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
+    private let uploads: Upload.Budget = Upload.Budget()
 
     package init(
         access: NodeAccess,
@@ -73,29 +87,75 @@ package final class RequestRelay: Sendable {
         do throws(Problem) {
             var head: RelayedRequest = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-            guard let frames = RelayWriter.request(head, isWhole: head.length == .none) else {
-                throw .proxyHeadTooLarge
-            }
-            guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-            let course: ProxyIngress.Course = try course(
-                to: destination,
-                head,
-                front.key(of: request)
-            )
-            context.counts.requests.increment()
-            let ingress: ProxyIngress = ProxyIngress(
-                of: head,
-                course,
+            let collects: Bool =
+                if case .known(1...Upload.limit) = head.length { front.collectsUploads } else {
+                    false
+                }
+            if collects { head.expectsContinue = false }
+            let order: Order = Order(
+                head: head,
+                key: front.key(of: request),
+                destination: destination,
                 front: front,
                 client: client,
-                record,
-                context
+                record: record
             )
-            ingress.start(frames)
+            if collects {
+                let upload: Upload = Upload(from: client, within: uploads) {
+                    self.begin(order, after: $0)
+                }
+                return .open(timeout: timeout) { upload.receive($0) }
+            }
+            let ingress: ProxyIngress = try begin(order)
             return .open(timeout: timeout) { ingress.receive($0) }
         } catch {
             return refuse(record, error, with: front.response(for: error))
         }
+    }
+
+    /// Returns when no request waits here for its body, or at `end`.
+    package func finishUploads(until end: ContinuousClock.Instant) async {
+        while uploads.isCollecting, .now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    private func begin(_ order: Order) throws(Problem) -> ProxyIngress {
+        guard let frames = RelayWriter.request(order.head, isWhole: order.head.length == .none)
+        else { throw .proxyHeadTooLarge }
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        let ingress: ProxyIngress = ProxyIngress(
+            of: order.head,
+            try course(to: order.destination, order.head, order.key),
+            front: order.front,
+            client: order.client,
+            order.record,
+            context
+        )
+        context.counts.requests.increment()
+        ingress.start(frames)
+        return ingress
+    }
+
+    private func begin(_ order: Order, after upload: Upload.Outcome) -> Upload.Listener? {
+        var record: RequestRecord = order.record
+        switch upload {
+        case .abandoned(let bytes):
+            (record.error, record.bytesIn) = (RequestRecord.clientLeft, bytes)
+            noteFailure(record)
+        case .collected(let content, let wanted):
+            do throws(Problem) {
+                let ingress: ProxyIngress = try begin(order)
+                ingress.receive(collected: content, wanted: wanted)
+                return { ingress.receive($0) }
+            } catch {
+                let response: Response = order.front.response(for: error)
+                record.bytesIn = content.count
+                _ = refuse(record, error, with: response)
+                order.client.perform(.respond(response))
+            }
+        }
+        return nil
     }
 
     /// Counts a request that reaches no application, and responds to it.
@@ -104,10 +164,14 @@ package final class RequestRelay: Sendable {
     {
         var record: RequestRecord = record
         (record.status, record.error) = (Int(response.status.code), problem.body.code)
+        noteFailure(record)
+        return .now(response)
+    }
+
+    private func noteFailure(_ record: RequestRecord) {
         context.counts.requests.increment()
         context.counts.failed.increment()
         context.monitor.note(record)
-        return .now(response)
     }
 
     /// This node is one intermediary, and another member the next.

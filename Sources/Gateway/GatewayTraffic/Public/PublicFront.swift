@@ -96,6 +96,8 @@ struct PublicFront: RelayFront {
                 .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
     }
 
+    var collectsUploads: Bool { true }
+
     /// A visitor cannot choose the instance.
     func key(of request: Request) -> String? { nil }
 

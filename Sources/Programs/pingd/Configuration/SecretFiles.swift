@@ -157,27 +157,36 @@ enum TokenFile {
         let rest = words.dropFirst().first.map { String(decoding: $0, as: UTF8.self) } ?? ""
         let permitted = rest[...].trimmed
         guard !permitted.isEmpty else { return BearerToken(Array(token)) }
-        if permitted.contains("service") {
-            return BearerToken(Array(token), forServices: try services(in: permitted))
+        let parts: [String] = permitted.parts(separatedBy: "=", atMost: 2)
+        if parts.count == 2, parts[0] == "service" {
+            return BearerToken(Array(token), forServices: try services(in: parts[1]))
         }
-        guard let permissions = try? Permission.read([permitted]) else {
-            throw SettingError(
-                "the permissions after a token must be from read,send,operate; write a comment on "
+        guard parts.count == 2, parts[0].hasSuffix("deploy") else {
+            return BearerToken(Array(token), for: try permissions(in: permitted))
+        }
+        let others: String = parts[0].dropLast("deploy".count).trimmed
+        var deployer: BearerToken = BearerToken(
+            Array(token),
+            for: others.isEmpty ? [] : try permissions(in: others)
+        )
+        deployer.deployed = try services(in: parts[1])
+        return deployer
+    }
+
+    private static func permissions(in text: String) throws(SettingError) -> Set<Permission> {
+        if let permissions = try? Permission.read([text]) { return permissions }
+        throw SettingError(
+            text.contains("service")
+                ? "to limit a token to services, write only service=NAME,NAME after it"
+                : "the permissions after a token must be from read,send,operate; write a comment on "
                     + "its own line"
-            )
-        }
-        return BearerToken(Array(token), for: permissions)
+        )
     }
 
     private static func services(in text: String) throws(SettingError) -> Set<String> {
-        let parts: [String] = text.parts(separatedBy: "=", atMost: 2)
-        let names: [String?] = (parts.last ?? "").parts(separatedBy: ",").map {
-            ServiceName($0.trimmed)?.text
-        }
-        guard parts.count == 2, parts[0] == "service", !names.isEmpty, !names.contains(nil) else {
-            throw SettingError(
-                "to limit a token to services, write only service=NAME,NAME after it"
-            )
+        let names: [String?] = text.parts(separatedBy: ",").map { ServiceName($0.trimmed)?.text }
+        guard !names.contains(nil) else {
+            throw SettingError("after service= or deploy=, write only NAME,NAME")
         }
         return Set(names.compactMap(\.self))
     }

@@ -272,6 +272,7 @@ struct Daemon: Sendable {
         await gateway.dismissVisitors(grace: grace)
         let end = ContinuousClock.now + grace
         gateway.announceEnd()
+        await gateway.finishUploads(until: end)
         await gateway.drainServices()
         await gateway.finishEvents()
         await node.finishCalls(within: max(.zero, end - .now))
