@@ -216,8 +216,8 @@ FAULTS: list[tuple[Action, list[str]]] = [
       for names in (WEBS, WORKERS)),
 ]
 ACTIONS = PLANNED + FAULTS
-# The rest of the guide, with which every run begins.
+# Every run begins with the rest of the guide and a crash, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (renew_certificate, "web2"), (rotate_keys, "web1"),
-    (add_fifth_host, "back3"), (add_alerts, "back2"),
+    (add_fifth_host, "back3"), (add_alerts, "back2"), (kill_node, "web2"),
 ]
