@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Foundation
 import GatewayAPI
 import HTTP1
@@ -8,6 +9,7 @@ import HTTPServer
 import Journal
 import MemberAddresses
 import Memberlist
+import Reactor
 import ServiceRouting
 import Synchronization
 import TestSupport
@@ -221,6 +223,19 @@ extension Station {
         try eventually { try node.served.ask("GET /status").body.contains("instance-expired") }
         try node.put("b", url)
         try eventually { try !node.served.ask("GET /status").body.contains("instance-expired") }
+    }
+
+    @Test func `a failing instance is reported shortly before it expires`() async throws {
+        let version = try Version("a")
+        let node = try await Station.start("web1").configure()
+        try node.put("a", version.url, #","ttl":"1h","check":"/""#)
+        try node.sees(healths: "healthy")
+        let services = try #require(node.gateway.core.node?.localServices)
+        let late = MonotonicClock.now + .seconds(3_000)
+        #expect(services.table.unrenewed(at: late).isEmpty)
+        version.respond(with: 500)
+        try eventually { services.table.unrenewed(at: late) == ["api": "a"] }
+        #expect(services.expired.isEmpty)
     }
 
     @Test func `a registration reaches only what the settings allow`() async throws {

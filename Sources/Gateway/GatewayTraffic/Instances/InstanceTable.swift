@@ -9,7 +9,7 @@ import ServiceRouting
 /// The instances of this node, and the rules by which they come, replace each other, and go.
 struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
-    private(set) var expired: ExpiredInstances = ExpiredInstances()
+    private var expired: ExpiredInstances = ExpiredInstances()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
@@ -98,6 +98,21 @@ struct InstanceTable: Sendable {
             instance.serving.definition.speaksHTTP == speaksHTTP
         else { return nil }
         return instance.serving.application
+    }
+
+    /// The ids of expired instances by service, and of failing ones in the last third of the ttl.
+    ///
+    /// The doctor reads this before it reads the instances. Without the overlap, an expiry between
+    /// the two would show in neither.
+    func unrenewed(at now: Instant) -> [String: String] {
+        var lost: ExpiredInstances = expired
+        for instance in all {
+            guard case .failing = instance.shown, let expiry = instance.expiry,
+                let renewal = instance.registered?.last, expiry <= now + (expiry - renewal) / 3
+            else { continue }
+            lost.note(instance, among: instances(of: instance.name.service), at: now)
+        }
+        return lost.recent(at: now)
     }
 
     // MARK: Changes

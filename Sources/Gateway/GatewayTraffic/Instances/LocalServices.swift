@@ -64,7 +64,7 @@ package final class LocalServices: Sendable {
     /// The requests that this node relays to its applications.
     package var open: Int { table.all.reduce(0) { $0 + $1.open } }
     /// The ids of instances that have lately expired without a successor, by service.
-    package var expired: [String: String] { table.expired.recent(at: MonotonicClock.now) }
+    package var expired: [String: String] { table.unrenewed(at: MonotonicClock.now) }
     var table: InstanceTable { state.withLock { $0.table } }
     var settings: ServiceSettings? { state.withLock { $0.settings } }
 
