@@ -179,7 +179,7 @@ def before_call(context, case, kwargs):
     # Names that are made up would be looked up, one after the other, and reach nobody.
     if case.path == "/join" and isinstance(case.body, dict) and "addresses" in case.body:
         # Not changed in place: cases may share a body.
-        peer = os.environ["PINGD_PEER"]
+        peer = os.environ["SECOND_NODE"]
         case.body = {**case.body, "timeout": "10s", "addresses": [peer]}
     # No member has tags that are made up, and a key without an owner gets 503.
     if case.path == "/owner" or case.path == "/send" and "owner" in case.query:

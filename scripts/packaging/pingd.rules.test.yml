@@ -221,6 +221,8 @@ tests:
         values: '2x10'
       - series: 'pingd_access_log_lost_lines_total{job="pingd",instance="a"}'
         values: '0x5 9x4'
+      - series: 'pingd_consumers_stuck{job="pingd",instance="a"}'
+        values: '0x5 1x4'
     promql_expr_test:
       - expr: count by (alertname, service) (max_over_time(ALERTS{alertstate="firing"}[10m]))
         eval_time: 10m
@@ -229,3 +231,4 @@ tests:
           - { labels: '{alertname="PingdInstanceFails",service="busy"}', value: 1 }
           - { labels: '{alertname="PingdInstanceFlaps",service="api"}', value: 1 }
           - { labels: '{alertname="PingdAccessLogLosesLines"}', value: 1 }
+          - { labels: '{alertname="PingdConsumerStuck"}', value: 1 }

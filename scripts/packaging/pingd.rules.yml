@@ -261,6 +261,15 @@ groups:
             Durable messages wait at their senders. Start the node's readers: after reader-timeout
             (24 h) without a request, their oldest messages are deleted.
 
+      - alert: PingdConsumerStuck
+        expr: pingd_consumers_stuck > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Jobs are not getting done at {{ $labels.instance }}
+          description: >-
+            A consumer has stopped, or keeps failing at its messages. pingctl status names it.
+
       - alert: PingdJournalFails
         expr: increase(pingd_journal_failures_total[5m]) > 0 or increase(pingd_inbox_lost_messages_total[5m]) > 0
         for: 5m

@@ -52,6 +52,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case nameDelaysAlerts = "name-delays-alerts"
     case journalFailing = "journal-failing"
     case consumerBehind = "consumer-behind"
+    case consumerStuck = "consumer-stuck"
     case messagesLost = "messages-lost"
     case messagesUnread = "messages-unread"
     case inboxFull = "inbox-full"
@@ -179,7 +180,7 @@ extension FindingCode {
         case .addressLost: Row(.error)
         case .nameDelaysAlerts: Row(.warning)
         case .journalFailing: Row(.error)
-        case .consumerBehind: Row(.warning)
+        case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)
         case .messagesUnread: Row(.warning)
         case .inboxFull: Row(.warning)

@@ -94,6 +94,8 @@ package struct StorageFacts: Sendable {
     package var isNearlyFull: Bool = false
     package var deadLetters: Int = 0
     package var consumers: [Consumer] = []
+    /// The consumers that have stopped asking, or have failed at so many messages twice.
+    package var stuck: [(name: String, isAbsent: Bool, messages: Int)] = []
     /// The durable messages that no reader has fetched, by topic.
     package var unread: [(name: String?, messages: Int, idle: Duration)] = []
     package var unreadLoss: Loss?

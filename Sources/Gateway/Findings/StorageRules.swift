@@ -19,7 +19,8 @@ struct StorageRules {
     }
 
     var all: [FindingBody] {
-        [journal, losses, fullInbox, consumers, unread, deadLetters, outbox, expired].flatMap { $0 }
+        [journal, losses, fullInbox, consumers, stuck, unread, deadLetters, outbox, expired].flatMap
+        { $0 }
     }
 
     private var journal: [FindingBody] {
@@ -96,6 +97,23 @@ struct StorageRules {
                 advice: "Start more programs that read as this consumer, or delete it. "
                     + rule(after: idle),
                 evidence: ["Its last request was at least \(Self.text(idle)) ago."]
+            )
+        }
+    }
+
+    private var stuck: [FindingBody] {
+        stored.stuck.map { name, isAbsent, count in
+            FindingBody(
+                .consumerStuck,
+                of: node.name,
+                about: name,
+                "The consumer \(name) of \(node.name) "
+                    + (isAbsent
+                        ? "has stopped, with \(Self.text(count)) waiting."
+                        : "keeps failing at \(Self.text(count))."),
+                advice: isAbsent
+                    ? "Start its program again, or delete the consumer."
+                    : "Read the log of its program; if that is only slow, give it a longer lease."
             )
         }
     }

@@ -195,6 +195,11 @@ package final class Gateway: Sendable {
         await core.node?.relay.finishUploads(until: end)
     }
 
+    /// Waits for the open requests to applications, which may need this node to finish.
+    package func finishRequests(until end: ContinuousClock.Instant) async {
+        await core.node?.streams.finishRequests(until: end)
+    }
+
     /// Has clients open a new connection for each further request, before the node leaves.
     package func announceEnd() { for server in servers { server.closeAfterResponses() } }
 

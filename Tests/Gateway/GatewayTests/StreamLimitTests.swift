@@ -65,6 +65,20 @@ import Testing
         withExtendedLifetime(streams) {}
     }
 
+    @Test func `the end of a node waits for requests, but not for streams or later ones`() async {
+        let limit = StreamLimit()
+        let first = limit.admit(.clients(of: "shop"))
+        let soon = ContinuousClock.now + .milliseconds(50)
+        await limit.finishRequests(until: soon)
+        #expect(.now >= soon)
+        first?.becomeEndless()
+        let later = limit.admit(.clients(of: "shop"))
+        let end = ContinuousClock.now + .waitLimit
+        await limit.finishRequests(until: end)
+        #expect(.now < end)
+        withExtendedLifetime((first, later)) {}
+    }
+
     @Test func `streams leave descriptors for everything else`() {
         let limit = StreamLimit(descriptors: 1_000)
         let places = (0..<2_000).compactMap { limit.admit(.clients(of: "s\($0 % 50)")) }

@@ -122,6 +122,29 @@ struct ConsumerTests {
         }
     }
 
+    @Test func `a consumer is stuck if it fails twice, or if its worker stays away`() async throws {
+        try await folder.once { journal async throws in
+            func stuck(workers: Set<String> = ["billing"]) async throws -> [String] {
+                try await journal.perform(.stuckConsumers(workers: workers)).map {
+                    "\($0.isAbsent ? "absent" : "failing") \($0.messages)"
+                }
+            }
+            try await append(["a", "b"], to: journal)
+            for _ in 1...2 {
+                _ = try await lease(journal)
+                folder.wall += 30_000
+                #expect(try await stuck() == [])
+            }
+            folder.wall += 30_000
+            #expect(try await stuck() == ["absent 2"])
+            #expect(try await stuck(workers: []) == [])
+            _ = try await lease(journal)
+            #expect(try await stuck() == ["failing 2"])
+            _ = try await journal.perform(.acknowledge([1, 2], by: "billing"))
+            #expect(try await stuck() == [])
+        }
+    }
+
     @Test func `a message that is never acknowledged becomes a dead letter`() async throws {
         var limits = JournalLimits()
         limits.deliveryAttempts = 2

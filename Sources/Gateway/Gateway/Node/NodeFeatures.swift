@@ -123,6 +123,7 @@ final class NodeFeatures: Sendable {
             feed,
             journal,
             outbox,
+            consumers: consumers,
             counts: counts,
             monitor: monitor,
             services: localServices,

@@ -50,6 +50,7 @@ struct JournalFigures: Sendable {
     var trouble: String?
     var deadLetters: Int = 0
     var consumers: [ConsumerStatus] = []
+    var stuck: [StuckConsumer] = []
     /// The messages of the inbox that wait for a reader.
     var backlog: Amount = .zero
     var unread: UnreadMessages = UnreadMessages()
@@ -69,6 +70,7 @@ struct JournalFigures: Sendable {
             let loss: StorageFacts.Loss? = consumer.sinceLoss.map { (consumer.lost, $0) }
             return (consumer.name, consumer.topics, messages, consumer.idle, loss)
         }
+        facts.stuck = stuck.map { ($0.name, $0.isAbsent, $0.messages) }
         facts.unread = unread.topics.map { ($0.name, $0.messages, $0.idle) }
         facts.unreadLoss = unread.sinceLoss.map { (unread.lost, $0) }
         let all: Amount = outbox.reduce(Amount.zero) { $0 + $1.recipient.held }

@@ -59,6 +59,7 @@ struct SelfExamination: Sendable {
     let feed: Feed
     let journal: JournalStore?
     let outbox: Outbox?
+    let consumers: ConsumerQueue?
     let counts: NamedCounts
     let recent: RecentCounts
     let monitor: RequestMonitor
@@ -144,6 +145,10 @@ struct SelfExamination: Sendable {
         }
         (stored.consumers, stored.unread) = (consumers, unread)
         stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
+        if let queue = self.consumers {
+            let stuck: [StuckConsumer]? = await Self.answer { queue.findStuck($0) } ?? nil
+            (stored.stuck, stored.isComplete) = (stuck ?? [], stuck != nil)
+        }
         return stored
     }
 

@@ -58,6 +58,9 @@ package final class ConsumerQueue: Sendable {
         var leased: UInt64 = 0
         var acknowledged: UInt64 = 0
         var dead: UInt64 = 0
+        /// The consumers that have waited for messages, as a program does that runs all the time.
+        var workers: Set<String> = []
+        var stuck: Int = 0
     }
 
     let journal: JournalStore
@@ -79,6 +82,8 @@ package final class ConsumerQueue: Sendable {
             ]
         ),
         .gauge("consumers_waiting", "Consumers' requests waiting for a message.") { $0.waiting },
+        .gauge("consumers_stuck", "Consumers whose messages keep failing, or whose worker is away.")
+        { $0.stuck },
     ]
 
     package var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
@@ -92,6 +97,9 @@ package final class ConsumerQueue: Sendable {
     /// what comes.
     func lease(_ wanted: Wanted) async throws(JournalError) -> LeaseAnswer? {
         let number = state.withLock { state in
+            if wanted.wait > .zero, state.workers.count < Self.waitingLimit {
+                state.workers.insert(wanted.consumer)
+            }
             state.last += 1
             return state.last
         }
@@ -114,6 +122,14 @@ package final class ConsumerQueue: Sendable {
         let takingBack = JournalOperation.takeBack(lease, of: consumer)
         return { [self] in
             journal.perform(takingBack) { [self] _ in wake() }
+        }
+    }
+
+    /// Each self-examination calls this, which also sets the gauge.
+    package func findStuck(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
+        journal.perform(.stuckConsumers(workers: state.withLock { $0.workers })) { [self] result in
+            if case .success(let stuck) = result { state.withLock { $0.stuck = stuck.count } }
+            completion(try? result.get())
         }
     }
 

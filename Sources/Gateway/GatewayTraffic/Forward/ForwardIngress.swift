@@ -152,6 +152,7 @@ final class ForwardIngress: ForwardEnd {
         member = attempt.member
         connections.watch(attempt.member)
         traffic.responded(attempt, to: history.target, status: 200)
+        place?.becomeEndless()
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
         pump?.start(call) { [self] end in
             switch end {

@@ -129,6 +129,7 @@ package final class Forwarder: Sendable {
             guard !request.application.exceedsConnections,
                 let place = streams.admit(.instances(of: wanted.service.text))
             else { throw ProxyBackend.Refused(.overloaded, "It has too many connections.") }
+            place.becomeEndless()
             counts.forwardsServed.increment()
             call.handle.perform(.share(wanted.service.text))
             call.handle.perform(.share(wanted.service.text))

@@ -185,7 +185,9 @@ struct IngressState {
         let (attempt, monitor): (ServiceTraffic.Attempt?, RequestMonitor) = (
             failover?.attempt, context.monitor
         )
-        record?.respond(attemptedAt: attempt?.start, isStream: head.isStream, monitor)
+        let isStream: Bool = head.isStream
+        if isStream { place?.becomeEndless() }
+        record?.respond(attemptedAt: attempt?.start, isStream: isStream, monitor)
         self.head = nil
         failover?.responded(head.status)
         hasResponseBegun = true

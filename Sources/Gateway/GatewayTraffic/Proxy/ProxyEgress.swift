@@ -60,6 +60,7 @@ final class ProxyEgress: Sendable {
             guard status == .switchingProtocols || Self.isEventStream(fields, length) else {
                 return
             }
+            state.withLock { $0.place }?.becomeEndless()
             open?.streams { [weak self] in self?.change { $0.endStream() } }
         default: break
         }

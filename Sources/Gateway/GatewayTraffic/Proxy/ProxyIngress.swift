@@ -119,7 +119,7 @@ final class ProxyIngress: Sendable {
 
     func receive(_ event: StreamedEvent) { change { $0.receive(event) } }
 
-    /// Takes over from an `Upload`, which has asked the client for `wanted` more bytes.
+    /// Takes over from a `HeldUpload`, which has asked the client for `wanted` more bytes.
     func receive(collected content: [UInt8], wanted: Int) {
         change { state in
             state.wanted += content.count + wanted

@@ -53,7 +53,7 @@ package final class RequestRelay: Sendable {
     let context: ProxyIngress.Context
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
-    private let uploads: Upload.Budget = Upload.Budget()
+    private let uploads: HeldUpload.Budget = HeldUpload.Budget()
 
     package init(
         access: NodeAccess,
@@ -88,7 +88,7 @@ package final class RequestRelay: Sendable {
             var head: RelayedRequest = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
             let collects: Bool =
-                if case .known(1...Upload.limit) = head.length { front.collectsUploads } else {
+                if case .known(1...HeldUpload.limit) = head.length { front.collectsUploads } else {
                     false
                 }
             if collects { head.expectsContinue = false }
@@ -101,7 +101,7 @@ package final class RequestRelay: Sendable {
                 record: record
             )
             if collects {
-                let upload: Upload = Upload(from: client, within: uploads) {
+                let upload: HeldUpload = HeldUpload(from: client, within: uploads) {
                     self.begin(order, after: $0)
                 }
                 return .open(timeout: timeout) { upload.receive($0) }
@@ -137,7 +137,7 @@ package final class RequestRelay: Sendable {
         return ingress
     }
 
-    private func begin(_ order: Order, after upload: Upload.Outcome) -> Upload.Listener? {
+    private func begin(_ order: Order, after upload: HeldUpload.Outcome) -> HeldUpload.Listener? {
         var record: RequestRecord = order.record
         switch upload {
         case .abandoned(let bytes):

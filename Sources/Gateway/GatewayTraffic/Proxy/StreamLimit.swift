@@ -20,6 +20,9 @@ package final class StreamLimit: Sendable {
     private struct State: Sendable {
         var each: Int
         var shares: FairShares<Key> = FairShares()
+        /// The requests that the node's end waits for; those that begin after it are not counted.
+        var awaited: Int = 0
+        var isEnding: Bool = false
     }
 
     package static let standard: Int = 16_384
@@ -37,18 +40,28 @@ package final class StreamLimit: Sendable {
     /// Changes the limit of each service; open streams stay.
     package func set(_ each: Int) { state.withLock { $0.each = each } }
 
-    package var open: Int { state.withLock { $0.shares.total } }
+    /// Returns when the requests that are open now have ended or have become endless, or at `end`.
+    package func finishRequests(until end: ContinuousClock.Instant) async {
+        state.withLock { $0.isEnding = true }
+        while state.withLock({ $0.awaited > 0 }), .now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
 
     /// Returns the place of one more stream; `nil` at the limit.
     func admit(_ key: Key) -> StreamPlace? {
-        let isAdmitted: Bool = state.withLock { $0.shares.take(key, of: total, atMost: $0.each) }
-        guard isAdmitted else { return nil }
-        if case .instances = key, !budget.take() {
-            state.withLock { $0.shares.release(key) }
-            return nil
+        state.withLock { state in
+            guard state.shares.take(key, of: total, atMost: state.each) else { return nil }
+            if case .instances = key, !budget.take() {
+                state.shares.release(key)
+                return nil
+            }
+            if !state.isEnding { state.awaited += 1 }
+            return StreamPlace(key, self, isAwaited: !state.isEnding)
         }
-        return StreamPlace(key, self)
     }
+
+    fileprivate func stopAwaiting() { state.withLock { $0.awaited -= 1 } }
 
     fileprivate func release(_ key: Key) {
         if case .instances = key { budget.release() }
@@ -60,10 +73,20 @@ package final class StreamLimit: Sendable {
 final class StreamPlace: Sendable {
     private let key: StreamLimit.Key
     private let limit: StreamLimit
+    private let isAwaited: Atomic<Bool>
 
-    fileprivate init(_ key: StreamLimit.Key, _ limit: StreamLimit) {
+    fileprivate init(_ key: StreamLimit.Key, _ limit: StreamLimit, isAwaited: Bool) {
+        self.isAwaited = Atomic(isAwaited)
         (self.key, self.limit) = (key, limit)
     }
 
-    deinit { limit.release(key) }
+    deinit {
+        becomeEndless()
+        limit.release(key)
+    }
+
+    /// Notes that waiting will not bring an end, as with a WebSocket.
+    func becomeEndless() {
+        if isAwaited.exchange(false, ordering: .relaxed) { limit.stopAwaiting() }
+    }
 }

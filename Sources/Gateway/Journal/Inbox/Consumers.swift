@@ -20,6 +20,38 @@ extension JournalOperation {
         }
     }
 
+    /// Returns the consumers whose work does not get done.
+    ///
+    /// Only `workers` count as absent, because other consumers may come once an hour.
+    package static func stuckConsumers(workers: Set<String>) -> Self
+    where Answer == [StuckConsumer] {
+        .reading { journal throws(StorageFailure) in
+            var stuck: [StuckConsumer] = []
+            for consumer in journal.state.consumers where consumer.hasWork {
+                guard
+                    let row = try journal.connection.row(
+                        """
+                        SELECT ifnull(max(ends), 0),
+                            ifnull(sum((sequence - first + 1) * (attempt > 2)), 0)
+                        FROM lease WHERE consumer = ?
+                        """,
+                        [.integer(consumer.id)]
+                    )
+                else { continue }
+                let (ends, failing): (Int64, Int) = (try row.integer(0), try row.count(1))
+                let isAbsent: Bool =
+                    workers.contains(consumer.name) && ends <= journal.now
+                    && .milliseconds(journal.now - consumer.idleSince) >= StuckConsumer.absence
+                guard isAbsent || failing > 0 else { continue }
+                let messages: Int = isAbsent ? consumer.waiting + consumer.leases : failing
+                stuck.append(
+                    StuckConsumer(name: consumer.name, isAbsent: isAbsent, messages: messages)
+                )
+            }
+            return stuck
+        }
+    }
+
     /// Returns all consumers, sorted by name.
     package static func consumers() -> Self where Answer == [ConsumerStatus] {
         .reading { journal in
@@ -59,6 +91,15 @@ package struct ConsumerStatus: Equatable, Sendable {
     package var sinceLoss: Duration?
     /// How long messages have waited without a request of it; `nil` if no message waits.
     package var idle: Duration?
+}
+
+/// A consumer that has stopped asking for its messages, or has failed at some of them twice.
+package struct StuckConsumer: Equatable, Sendable {
+    static let absence: Duration = .seconds(60)
+
+    package let name: String
+    package let isAbsent: Bool
+    package let messages: Int
 }
 
 /// Where a new consumer begins.

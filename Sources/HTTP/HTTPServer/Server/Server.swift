@@ -139,7 +139,7 @@ package final class Server: Sendable {
         socketFile?.remove()
     }
 
-    /// Begins a shutdown without waiting for its end; a later `grace` is ignored.
+    /// Begins a shutdown without waiting for its end; a later `grace` can only shorten it.
     package func beginShutdown(grace: Duration) { Self.finish(loops.map(\.remote), grace: grace) }
 
     package var statistics: ServerStatistics {

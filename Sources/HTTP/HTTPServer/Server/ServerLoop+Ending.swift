@@ -35,7 +35,7 @@ extension ServerLoop {
     ///
     /// After `grace`, the requests that are left get the response of their deadline.
     func finish(grace: Duration) {
-        guard !isEnding else { return }
+        guard !isEnding else { return cutOff(after: grace) }
         closeAfterResponses()
         // Connections that wait in the socket would be reset when its last descriptor is closed.
         if !isPassed { listener?.acceptWaiting() }
@@ -51,7 +51,11 @@ extension ServerLoop {
         }
         guard !sessions.isEmpty else { return loop.stop() }
         after(min(grace, Self.lastRequestTime)) { $0.finish(mayBegin: false) }
-        after(grace) { hasGrace ? $0.cutOff() : $0.close() }
+        cutOff(after: grace)
+    }
+
+    private func cutOff(after grace: Duration) {
+        after(grace) { grace > .zero ? $0.cutOff() : $0.close() }
         after(grace + Self.lastResponseTime) { $0.close() }
     }
 

@@ -213,6 +213,9 @@ struct RunInstanceCommand: GatewayCommand {
                 "\(command[0]) was not healthy at \(registration.address) after \(wait.text) "
                     + "(--wait)\(unreplaced): \(obstacle)"
             )
+            if obstacle.contains("status 400") {
+                console.complain("if it accepts only its public name, give that with --check-host")
+            }
             return ExitStatus.no.rawValue
         case .ended:
             let early: String = registration.hasServed ? "" : " before it was healthy" + unreplaced

@@ -55,8 +55,17 @@ struct Configuration: Sendable {
     var serviceOptions: ServiceOptions = ServiceOptions()
     var forwards: [Forward] = []
     var isForwardInsecure: Bool = false
-    /// How long requests and calls may take that are open at SIGTERM.
-    var shutdownTimeout: Duration = .seconds(5)
+    private var givenShutdownTimeout: Duration?
+    /// How long requests to applications may take that are open at SIGTERM.
+    var shutdownTimeout: Duration {
+        get {
+            let servesSites: Bool = !publicListeners.isEmpty || !services.networks.isEmpty
+            return givenShutdownTimeout ?? (servesSites ? .seconds(30) : streamTimeout)
+        }
+        set { givenShutdownTimeout = newValue }
+    }
+    /// The same for calls and streams.
+    var streamTimeout: Duration { givenShutdownTimeout ?? .seconds(5) }
 
     /// What visitors get; `preparePublic()` adds the listeners and the certificates.
     var published: PublicSettings = PublicSettings()

@@ -178,8 +178,8 @@ enum TokenFile {
         throw SettingError(
             text.contains("service")
                 ? "to limit a token to services, write only service=NAME,NAME after it"
-                : "the permissions after a token must be from read,send,operate; write a comment on "
-                    + "its own line"
+                : "the permissions after a token must be from read,send,operate; write a comment "
+                    + "on its own line"
         )
     }
 

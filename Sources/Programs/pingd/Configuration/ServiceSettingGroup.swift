@@ -75,7 +75,11 @@ enum ServiceSettingGroup: SettingGroup {
                     + "NAME.localhost does; repeatable."
             ),
         Setting("shutdown-timeout", \.shutdownTimeout, .time(.zero ... .seconds(3_600))).reloadable
-            .help("How long open requests may go on after SIGTERM. (default: 5s)"),
+            .help(
+                "How long open requests may go on after SIGTERM. Unless it is set, those to "
+                    + "applications get 30s with --public-listen or --service-register. "
+                    + "(default: 5s)"
+            ),
     ]
 
     /// Several instances of a service that have no id are named after their addresses.

@@ -58,7 +58,12 @@ struct Daemon: Sendable {
             let (node, gateway) = try await start(journal)
             var current: Configuration = configuration
             let exitStatus = await attend(node, gateway, &current)
-            await stop(node, gateway, grace: current.shutdownTimeout)
+            await stop(
+                node,
+                gateway,
+                grace: current.shutdownTimeout,
+                forStreams: current.streamTimeout
+            )
             return .success(exitStatus)
         } catch {
             return .failure(error)
@@ -266,14 +271,18 @@ struct Daemon: Sendable {
     /// Dismisses the visitors, drains the services, finishes the calls, leaves, and closes the API.
     ///
     /// Members of the first release cut calls off when they hear that this node has left.
-    private func stop(_ node: Node, _ gateway: Gateway, grace: Duration) async {
+    private func stop(_ node: Node, _ gateway: Gateway, grace: Duration, forStreams short: Duration)
+        async
+    {
         supervisor.stopping("leaving the cluster")
         supervisor.extendTimeout(by: gateway.visitorDelay + grace + Self.leaveTimeout * 3)
         await gateway.dismissVisitors(grace: grace)
-        let end = ContinuousClock.now + grace
+        let start: ContinuousClock.Instant = .now
         gateway.announceEnd()
-        await gateway.finishUploads(until: end)
+        await gateway.finishUploads(until: start + grace)
         await gateway.drainServices()
+        if grace > short { await gateway.finishRequests(until: start + grace) }
+        let end: ContinuousClock.Instant = min(start + grace, .now + short)
         await gateway.finishEvents()
         await node.finishCalls(within: max(.zero, end - .now))
         if .now >= end, case let open = gateway.openRequests, open > 0 {

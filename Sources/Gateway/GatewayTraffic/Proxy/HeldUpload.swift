@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// Servers like gunicorn give each request a worker, which one slow client would keep from all
 /// others. If memory runs short, the request begins at once, and the rest of its body is streamed.
-final class Upload: Sendable {
+final class HeldUpload: Sendable {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         fileprivate let free: Atomic<Int>

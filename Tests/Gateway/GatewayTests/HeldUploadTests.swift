@@ -8,13 +8,13 @@ import Testing
 
 @testable import GatewayTraffic
 
-@Suite(.scoped) struct UploadTests {
+@Suite(.scoped) struct HeldUploadTests {
     private final class Relay: Sendable {
         private let heard = Mutex<[StreamedEvent]>([])
         var events: [StreamedEvent] { heard.withLock { $0 } }
 
-        func upload(within budget: Upload.Budget) -> Upload {
-            Upload(from: StreamedExchange { _ in }, within: budget) { outcome in
+        func upload(within budget: HeldUpload.Budget) -> HeldUpload {
+            HeldUpload(from: StreamedExchange { _ in }, within: budget) { outcome in
                 guard case .collected(let content, _) = outcome else { return nil }
                 self.heard.withLock { $0.append(.content(content)) }
                 return { event in self.heard.withLock { $0.append(event) } }
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `a request begins when its body is complete, and gives its memory back`() {
-        let budget = Upload.Budget(bytes: 3)
+        let budget = HeldUpload.Budget(bytes: 3)
         for _ in 0..<2 {
             let relay = Relay()
             let upload = relay.upload(within: budget)
@@ -37,13 +37,13 @@ import Testing
 
     @Test func `without memory the rest of a body is streamed`() {
         let relay = Relay()
-        let upload = relay.upload(within: Upload.Budget(bytes: 1))
+        let upload = relay.upload(within: HeldUpload.Budget(bytes: 1))
         for byte: UInt8 in 1...3 { upload.receive(.content([byte])) }
         #expect(relay.events == [.content([1, 2]), .content([3])])
     }
 
     @Test func `half a body reaches no application`() {
-        let (relay, budget) = (Relay(), Upload.Budget())
+        let (relay, budget) = (Relay(), HeldUpload.Budget())
         let upload = relay.upload(within: budget)
         upload.receive(.content([1]))
         upload.receive(.left)
