@@ -110,6 +110,9 @@ class Host:
         return int(found) if found else None
 
     def power_off(self, is_orderly: bool = False) -> None:
+        # Ctrl-C can come during a boot, before there is a systemd to end.
+        expect(f"the systemd of {self.name}",
+               lambda: not self.container or self.container.poll() is not None or self.init())
         if init := self.init():
             os.kill(init, signal.SIGRTMIN + 4 if is_orderly else signal.SIGKILL)
         if self.container:
