@@ -139,9 +139,9 @@ measure_traffic() {
 hops_kib() { echo $(($(private_kib "${hops[0]}") + $(private_kib "${hops[1]}"))); }
 
 measure_streams() {
-    local kind before offset count=$parked most=$((($(ulimit -n) - 400) / 2))
-    # haproxy needs two descriptors for each.
-    is_pingd "$1" || ((count <= most)) || count=$most
+    local kind before offset count=$parked
+    # haproxy needs two descriptors and a TLS handshake for each.
+    is_pingd "$1" || count=$((count / 10))
     for kind in upgrade events tcp; do
         run_hops "$1"
         load_site "$kind-without-" "${wrk_members[@]}"
