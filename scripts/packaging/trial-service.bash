@@ -34,11 +34,12 @@ TEXT
 systemctl start pingd || fail 'it does not start'
 pid=$(property MainPID)
 [[ $(awk '$1 == "Uid:" { print $2 }' "/proc/$pid/status") -ge 61184 ]] || fail 'it is somebody'
-grep --quiet '^CapBnd:\s*0*$' "/proc/$pid/status" || fail 'it may what others may not'
+# CAP_NET_BIND_SERVICE alone.
+grep --quiet '^CapBnd:\s*0*400$' "/proc/$pid/status" || fail 'it may what others may not'
 grep --quiet '^Seccomp:\s*2$' "/proc/$pid/status" || fail 'it may call what it likes'
 pingctl health > /dev/null || fail 'it is not ready'
 pingctl send --to one --text kept > /dev/null
-say "runs as nobody, without capabilities, behind a filter of system calls"
+say "runs as nobody, with one capability, behind a filter of system calls"
 
 # Not compared with ours: a container has an id of its own, which the service's /proc may not show.
 user=$(property UID)
@@ -181,6 +182,29 @@ systemctl stop pingd
 kill "$db"
 cp /srv/member.yaml $settings
 say "observes a cluster, is reloaded, and answers the watchdog"
+
+# The published site is the API of a second node.
+pingd --name site --bind 127.0.0.1:7950 --http 127.0.0.1:8950 &> /srv/site.log &
+site=$!
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=DNS:localhost \
+    -keyout /etc/pingd/site.key -out /etc/pingd/site.crt 2> /dev/null
+chmod 644 /etc/pingd/site.key
+cat >> $settings <<'TEXT'
+public-listen: [":80", "https://:443"]
+public-cert: /etc/pingd/site.crt
+publish: {localhost: site}
+service: {site: "http://127.0.0.1:8950"}
+access-log: /var/log/pingd/access.log
+TEXT
+systemctl start pingd || fail 'it does not start with a public listener'
+wait_until 20 curl --fail --location --cacert /etc/pingd/site.crt http://localhost/healthz ||
+    fail 'it serves no visitor'
+wait_until 20 grep '"scheme":"https".*"status":200' /var/log/pingd/access.log ||
+    fail 'it writes no access log'
+systemctl stop pingd
+kill "$site"
+cp /srv/member.yaml $settings
+say "serves visitors on the ports 80 and 443, and logs their requests"
 
 systemctl start pingd.socket
 [[ $(curl --silent --max-time 20 http://127.0.0.1:8946/healthz) == '{"status":"ok"}' ]] ||

@@ -51,6 +51,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case addressLost = "address-lost"
     case nameDelaysAlerts = "name-delays-alerts"
     case journalFailing = "journal-failing"
+    case reloadFailed = "reload-failed"
+    case accessLogFailing = "access-log-failing"
     case consumerBehind = "consumer-behind"
     case consumerStuck = "consumer-stuck"
     case messagesLost = "messages-lost"
@@ -180,6 +182,7 @@ extension FindingCode {
         case .addressLost: Row(.error)
         case .nameDelaysAlerts: Row(.warning)
         case .journalFailing: Row(.error)
+        case .reloadFailed, .accessLogFailing: Row(.warning)
         case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)
         case .messagesUnread: Row(.warning)

@@ -32,6 +32,7 @@ package struct NodeFacts: Sendable {
         package var failedCopies: UInt64 = 0
         package var unstoredMessages: UInt64 = 0
         package var expiredMessages: UInt64 = 0
+        package var lostAccessLines: UInt64 = 0
 
         package init() {}
     }
@@ -50,6 +51,7 @@ package struct NodeFacts: Sendable {
     package var healthScore: Int = 0
     /// Whether members have fallen silent lately, which worsens the health score as well.
     package var hasSilentMembers: Bool = false
+    package var hasReloadFailed: Bool = false
     package var waitingMessages: UInt64 = 0
     /// The growth within `period`.
     package var counts: Counts = Counts()

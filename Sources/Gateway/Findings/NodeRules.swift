@@ -18,7 +18,8 @@ enum NodeRules {
     static func findings(_ node: NodeFacts) -> [FindingBody] {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
-            certificate(node), messages(node), notificationOrder(node),
+            certificate(node), messages(node), notificationOrder(node), reload(node),
+            accessLog(node),
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
     }
@@ -41,6 +42,30 @@ enum NodeRules {
             gaps.append("The journal of \(node.name) has not told what waits in it.")
         }
         return gaps
+    }
+
+    private static func reload(_ node: NodeFacts) -> [FindingBody] {
+        guard node.hasReloadFailed else { return [] }
+        return [
+            FindingBody(
+                .reloadFailed,
+                of: node.name,
+                "The last reload of \(node.name) has failed, and its next start may fail too.",
+                advice: "Correct the setting or file that its log names, and reload it again."
+            )
+        ]
+    }
+
+    private static func accessLog(_ node: NodeFacts) -> [FindingBody] {
+        guard (node.latest ?? node.counts).lostAccessLines > 0 else { return [] }
+        return [
+            FindingBody(
+                .accessLogFailing,
+                of: node.name,
+                "\(node.name) loses lines of its access log.",
+                advice: "Free the disk of that file, or speed up its reader."
+            )
+        ]
     }
 
     private static func waiting(_ node: NodeFacts, _ address: String) -> FindingBody {

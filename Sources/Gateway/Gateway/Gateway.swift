@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import GatewayCluster
+import GatewayHealth
 import GatewayMessages
 package import GatewayRequests
 package import GatewayTraffic
@@ -146,6 +147,8 @@ package final class Gateway: Sendable {
         if let published { core.node?.sites.adopt(published) }
         for listener in listeners { listener.update(settings, core.node?.sites) }
     }
+
+    package func note(isReloaded: Bool) { core.node?.reloads.note(isReloaded: isReloaded) }
 
     /// Runs `work` between the changes that clients and members make to the keyring.
     package func betweenKeyChanges<Value: Sendable>(

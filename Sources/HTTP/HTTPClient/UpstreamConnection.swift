@@ -170,10 +170,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     }
 
     private func read() {
-        let ahead = machine.contentAhead
         do {
-            if ahead >= Self.leastPiece, tls == nil {
-                try readContent(min(ahead, upstream.settings.largestPiece))
+            if machine.contentAhead >= Self.leastPiece, tls == nil {
+                // A whole window in one turn goes on with one write.
+                while try readContent(), !isHeldBack, machine.contentAhead >= Self.leastPiece {}
             } else {
                 switch try readSocket() {
                 case .wouldBlock: break
@@ -187,8 +187,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         }
     }
 
-    /// Reads up to `most` bytes of content into the array that the listener gets.
-    private func readContent(_ most: Int) throws {
+    /// Reads content into the array that the listener gets; returns whether more may be there.
+    private func readContent() throws -> Bool {
+        let most: Int = min(machine.contentAhead, upstream.settings.largestPiece)
         var transfer = TransferResult.wouldBlock
         let content = try [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
             transfer = try socket.read(into: UnsafeMutableRawBufferPointer(buffer))
@@ -203,6 +204,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             let isLarge = count >= most / 2
             exchange?.report(.body(isLarge ? content : content.withUnsafeBytes { [UInt8]($0) }))
         }
+        return content.count == most && exchange != nil
     }
 
     private func readSocket() throws(Errno) -> TransferResult {

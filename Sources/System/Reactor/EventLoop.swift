@@ -172,6 +172,8 @@ package final class EventLoop {
             }
             runDueActions()
             for job in remote.takeJobs() { job(self) }
+            // Other loops begin their jobs while this one writes.
+            wakes.wake()
             finishTurn()
         }
         wakes.end()

@@ -225,6 +225,13 @@ extension Station {
         try eventually { try !node.served.ask("GET /status").body.contains("instance-expired") }
     }
 
+    @Test func `each renewal counts as a sign of life`() async throws {
+        let (url, node) = (try Version("a").url, try await Station.start("web1").configure())
+        for _ in 0..<2 { try node.put("a", url, #","ttl":"1h""#) }
+        let times = try #require(node.gateway.core.node?.localServices.table.all.first?.registered)
+        #expect(times.last != times.first)
+    }
+
     @Test func `a failing instance is reported shortly before it expires`() async throws {
         let version = try Version("a")
         let node = try await Station.start("web1").configure()

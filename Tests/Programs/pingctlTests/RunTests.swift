@@ -18,7 +18,7 @@ import Testing
                     input()
                 self.wfile.write(b"HTTP/1.0 200 OK\\r\\nContent-Length: 2\\r\\n\\r\\n" + word)
         word = sys.argv[1].encode()
-        address = ("127.0.0.1", int(os.environ["PORT"]))
+        address = (os.environ.get("BIND", "127.0.0.1"), int(os.environ["PORT"]))
         http.server.ThreadingHTTPServer(address, Handler).serve_forever()
         """
 
@@ -63,6 +63,12 @@ import Testing
             let status = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
             return status?.contains(") Z ") ?? true
         }
+    }
+
+    @Test func `a command that listens on all addresses gets a warning`() throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let run = try start("export BIND=0.0.0.0; " + script("v1"), at: node.url)
+        #expect(run.errors.wait(for: "listens on all addresses") != nil)
     }
 
     @Test func `a service manager hears that the command is ready once it serves`() throws {

@@ -45,6 +45,10 @@ import Testing
             $0.contains("reloaded") ? $0 : nil
         }
         #expect(line.contains(text))
+        try eventually {
+            try node.ask("GET /status").body.contains("reload-failed")
+                == line.contains("nothing was")
+        }
     }
 
     private func write(_ text: String, to path: String) throws {

@@ -23,6 +23,7 @@ final class NodeFeatures: Sendable {
     let streams: StreamLimit
     let monitor: RequestMonitor
     private let trafficRoute: TrafficRoute
+    let reloads: ReloadResult = ReloadResult()
     let relay: RequestRelay
     let sites: PublicRoute
     let announcer: ServiceAnnouncer
@@ -102,7 +103,7 @@ final class NodeFeatures: Sendable {
             { server.readings }, { feed.readings },
             { [consumers] in consumers?.readings ?? ConsumerQueue.noReadings },
             { [outbox] in outbox?.readings ?? Outbox.noReadings },
-            { [durables] in durables.readings },
+            { [durables] in durables.readings }, { [reloads] in reloads.readings },
             { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
             { parts.calls.readings(CallBroker.callMetrics) },
             { [proxyCounts] in proxyCounts.readings }, { [monitor] in monitor.readings },

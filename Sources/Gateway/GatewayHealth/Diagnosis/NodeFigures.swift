@@ -7,6 +7,7 @@ import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayMessages
+import GatewayTraffic
 import HTTPServer
 import Journal
 import Memberlist
@@ -39,6 +40,7 @@ extension NodeFacts {
     ) {
         (counts, period, latest) = (growth.counts.facts, growth.period, growth.latest?.facts)
         waitingMessages = gauges[.messagesWaiting]
+        hasReloadFailed = gauges[.reloadFailed] > 0
         storage = journal?.facts
         storage?.isFull = gauges[.inboxFull] > 0
     }
@@ -113,6 +115,7 @@ struct CountsByName: Sendable {
         counts.sentCopies = sum(CountName.sentCopies)
         counts.failedCopies = sum(CountName.failedCopies)
         counts.unstoredMessages = self[.inboxMessagesLost]
+        counts.lostAccessLines = self[.accessLinesLost]
         counts.expiredMessages = self[.outboxExpired]
         return counts
     }

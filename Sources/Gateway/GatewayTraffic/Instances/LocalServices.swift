@@ -123,6 +123,7 @@ package final class LocalServices: Sendable {
                 state.table[name]?.latest.registration?.body == registration.body
             else { return false }
             state.table[name]?.expiry = now + time
+            state.table[name]?.registered?.last = now
             return true
         }
         guard !isRenewal else { return false }

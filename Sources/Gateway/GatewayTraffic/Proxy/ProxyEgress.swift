@@ -224,6 +224,8 @@ private struct State {
         case .body(let content):
             received += content.count
             sender.add(content)
+            // Pieces that wait together are copied once more.
+            if opening == nil { send() }
         case .taken(let count):
             flow.sent(count)
             consume()

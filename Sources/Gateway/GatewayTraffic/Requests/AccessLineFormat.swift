@@ -61,7 +61,7 @@ struct AccessLineFormat: Sendable {
     }
 
     private static func host(_ address: SocketAddress) -> String {
-        if case .unix = address { "unix" } else { address.host }
+        if case .unix = address { "unix" } else { address.unmapped.host }
     }
 
     private static func put(_ key: StaticString, number: Int?, _ line: inout ShortText) {

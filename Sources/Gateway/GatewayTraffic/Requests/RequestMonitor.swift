@@ -14,7 +14,11 @@ import Synchronization
 package final class RequestMonitor: Sendable {
     private static let metrics: [Metric<RequestMonitor>] = [
         .counter("access_log_lines", "Lines written to the access log.") { $0.log.written },
-        .counter("access_log_lost_lines", "Lines that the access log could not write.") {
+        .counter(
+            "access_log_lost_lines",
+            "Lines that the access log could not write.",
+            named: .accessLinesLost
+        ) {
             $0.log.lost
         },
         .counter("service_uncounted", "Requests and attempts beyond the limit of series.") {
@@ -113,6 +117,10 @@ package struct TrafficSnapshot: Sendable {
     /// The healthy instances of the services in `table`.
     package let healthy: Set<TrafficKey>
     package let time: Instant
+}
+
+extension CountName {
+    package static let accessLinesLost: Self = "access-log-lost-lines"
 }
 
 extension ServiceInstance {

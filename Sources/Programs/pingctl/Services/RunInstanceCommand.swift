@@ -25,7 +25,7 @@ struct RunInstanceCommand: GatewayCommand {
             one kills it at once. The exit code is the command's, or 0 if that SIGTERM ended it.
 
             EXAMPLES
-              pingctl run --service api -- gunicorn app:app
+              pingctl run --service api -- gunicorn --bind 127.0.0.1:{port} app:app
               pingctl run --service api --replace -- uvicorn app:app --port {port}
               pingctl run --service api --weight 5 --tag canary --check /up -- ./server
             """
@@ -139,7 +139,14 @@ struct RunInstanceCommand: GatewayCommand {
             return .usage
         }
         let manager: NotificationSocket? = NotificationSocket(session.environment)
-        let reason: StopReason = supervise(server, &registration, node.pool, notifying: manager)
+        let reason: StopReason = supervise(server, &registration, node.pool) {
+            manager?.notify(["READY=1"])
+            guard address.isLoopback, Self.listensEverywhere(at: address.port) else { return }
+            session.console.complain(
+                "\(command[0]) listens on all addresses, so other machines reach it past pingd; "
+                    + "bind it to \(address.host) and {port}"
+            )
+        }
         registration.remove()
         let (ending, wasKilled) = server.stop(within: killAfter)
         if wasKilled {
@@ -162,6 +169,19 @@ struct RunInstanceCommand: GatewayCommand {
         }
     }
 
+    /// Whether the port is taken even at an address that no program would choose.
+    private static func listensEverywhere(at port: UInt16) -> Bool {
+        guard let other = SocketAddress(literal: "127.254.254.254", port: port) else {
+            return false
+        }
+        do throws(Errno) {
+            _ = try ListeningSocket.unusedAddress(other)
+            return false
+        } catch {
+            return error.code == EADDRINUSE
+        }
+    }
+
     private static func watchSignals(in pool: TransferPool) {
         // A log that has lost its reader must not end pingctl without a drain.
         signal(SIGPIPE, SIG_IGN)
@@ -174,13 +194,13 @@ struct RunInstanceCommand: GatewayCommand {
         _ server: ServerProcess,
         _ registration: inout RunRegistration,
         _ pool: TransferPool,
-        notifying manager: NotificationSocket?
+        whenHealthy: () -> Void
     ) -> StopReason {
-        var waiting: NotificationSocket? = manager
+        var wasHealthy: Bool = false
         do throws(PingctlError) {
             while !Signals.haveInterrupted {
                 if server.hasEnded() { return .ended }
-                if registration.hasServed { waiting.take()?.notify(["READY=1"]) }
+                if registration.hasServed, !exchange(&wasHealthy, with: true) { whenHealthy() }
                 if registration.nextDeadline > .now {
                     try pool.turn(until: registration.nextDeadline)
                 } else if let reason = try registration.renew() {

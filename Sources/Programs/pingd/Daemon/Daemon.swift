@@ -246,6 +246,7 @@ struct Daemon: Sendable {
                 if reloads.add(request) { readSettings() }
             case .settingsRead(let reading):
                 let isReloaded: Bool = await reload(&current, reading, node, gateway)
+                gateway.note(isReloaded: isReloaded)
                 finishReload(&reloads, isReloaded: isReloaded, status: status(of: node))
             case .joinEnded(let report):
                 logFailures(of: report)

@@ -104,6 +104,7 @@ import Testing
             "messages-expired",
             { ($0.stored, $0.growth.counts.values["outbox-expired"]) = (.init(), 1) }
         ),
+        ("access-log-failing", { $0.growth.counts.values["access-log-lost-lines"] = 1 }),
         ("outbox-filling", { $0.stored = .init(outbox: [(recipient(60_000), .memberAway)]) }),
         ("outbox-blocked", { $0.stored = .init(outbox: [(recipient(1), .inboxFull)]) }),
     ]
