@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Memberlist
+import Messaging
 import ServiceRouting
 import TestSupport
 import Testing
@@ -63,6 +64,21 @@ import Testing
         streams.removeLast()
         try eventually { try served.open(request).head().hasPrefix("HTTP/1.1 200") }
         withExtendedLifetime(streams) {}
+    }
+
+    @Test func `other methods do not get the places of streams`() async throws {
+        let gateway = try await start(limits: (9, 9))
+        let (served, refused) = (Counted(), Counted())
+        for _ in 0..<1_100 {
+            let order = CallOrder("web1", "echo", body: [], isStreamed: true, timeout: nil)
+            _ = gateway.node.call(order) { event in
+                if case .reply(let status, _, _) = event {
+                    (status == .ok ? served : refused).add(1)
+                }
+            }
+        }
+        try eventually { served.value + refused.value == 1_100 }
+        #expect((1_000...1_024).contains(served.value))
     }
 
     @Test func `the end of a node waits for requests, but not for streams or later ones`() async {

@@ -48,6 +48,10 @@ final class CallEndpoint: DeadlineHandler {
     private(set) var share: String?
     /// What this call has of `PeerLane.shares`.
     private var place: (share: String, isStreamed: Bool)?
+    /// Whether this is one of `PeerLane.plainCalls`.
+    private var isPlain: Bool = false {
+        didSet { if isPlain != oldValue { peer?.plainCalls += isPlain ? 1 : -1 } }
+    }
     private var isAnswered = false
     private var isReceiving = false
     private var isSending = false
@@ -108,7 +112,8 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     /// Accepts a call by the other node.
-    func accept(_ call: LaneCall) {
+    func accept(_ call: LaneCall, isPlain: Bool) {
+        self.isPlain = isPlain
         route = .lane(.theirs(call.number))
         isReceiving = call.isStreamed
     }
@@ -359,7 +364,7 @@ final class CallEndpoint: DeadlineHandler {
         if let place = place.take() {
             peer?.shares.release(place.share, isStreamed: place.isStreamed)
         }
-        route = .ended
+        (route, isPlain) = (.ended, false)
         (unread, bufferedBytes) = (ReceiveBuffer(), 0)
         unsent.removePieces()
         delayedReply = nil

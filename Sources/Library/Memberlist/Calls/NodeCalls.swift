@@ -71,10 +71,14 @@ final class NodeCalls {
             budget: call.budget,
             handle: CallHandle(id, on: loop.remote)
         )
-        let endpoint = CallEndpoint(id, observer(for: incoming), on: peer, of: self)
+        // The large grants of a gateway are for what it relays.
+        let isPlain: Bool = node.delegate?.relayMethods.contains(call.method) != true
+        let isSurplus: Bool = isPlain && peer.plainCalls >= LanePool.settings.grants.calls
+        let observer: CallObserver = isSurplus ? Self.refuse(incoming) : observer(for: incoming)
+        let endpoint = CallEndpoint(id, observer, on: peer, of: self)
         endpoints[id] = endpoint
         peer.calls[.theirs(call.number)] = endpoint
-        endpoint.accept(call)
+        endpoint.accept(call, isPlain: isPlain && !isSurplus)
     }
 
     /// Creates the other end of a call that this node makes to itself.
@@ -116,10 +120,7 @@ final class NodeCalls {
         case "ping": call.handle.perform(.reply(.ok, body: [], isStreamed: false))
         case "echo": return Self.echo(call)
         default:
-            guard !refusesCalls else {
-                call.handle.perform(.reply(.busy, body: [], isStreamed: false))
-                return CallObserver { _ in }
-            }
+            guard !refusesCalls else { return Self.refuse(call) }
             if let method = node.methods[call.method] ?? node.delegate?.method(named: call.method) {
                 return CallObserver(method(call))
             }
@@ -128,6 +129,11 @@ final class NodeCalls {
                 .reply(.unknownMethod, body: Array(message.utf8), isStreamed: false)
             )
         }
+        return CallObserver { _ in }
+    }
+
+    private static func refuse(_ call: IncomingCall) -> CallObserver {
+        call.handle.perform(.reply(.busy, body: [], isStreamed: false))
         return CallObserver { _ in }
     }
 

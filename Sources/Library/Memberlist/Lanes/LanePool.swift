@@ -135,7 +135,8 @@ final class LanePool {
             from: node.participant.name,
             to: member.name,
             epoch: newEpoch(),
-            settings: node.delegate == nil ? Self.settings : Self.gatewaySettings,
+            settings: node.delegate?.relayMethods.isEmpty == false
+                ? Self.gatewaySettings : Self.settings,
             seed: generator.next(),
             journal: formerPositions[member.name]
                 ?? node.delegate?.storedPosition(of: member.name.text),

@@ -27,6 +27,8 @@ final class PeerLane: DeadlineHandler {
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
     var shares: CallShares = CallShares()
+    /// The peer's open calls, but for those of `NodeDelegate.relayMethods`.
+    var plainCalls: Int = 0
     /// Calls and replies for which the lane had no room, oldest first.
     private var stalled: Deque<CallEndpoint> = []
     /// The member's announcement that it has lanes; without it, the member is not dialled.

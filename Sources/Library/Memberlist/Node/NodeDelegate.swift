@@ -27,6 +27,8 @@ package protocol NodeDelegate: Sendable {
     /// Whether a message that the node sends to itself is `delivered` once `receive(own:_:)` has
     /// stored it; otherwise it ends as `sent`.
     var confirmsOwnMessages: Bool { get }
+    /// The methods that take calls by the thousand, and limit them themselves.
+    var relayMethods: [String] { get }
 
     /// Returns the last position of a peer's messages that is stored, when a lane begins.
     func storedPosition(of peer: String) -> LanePosition?
@@ -52,6 +54,7 @@ package protocol NodeDelegate: Sendable {
 extension NodeDelegate {
     package var hasRoomForMessages: Bool { true }
     package var confirmsOwnMessages: Bool { false }
+    package var relayMethods: [String] { [] }
 
     package func receive(
         own messages: [ReceivedMessage],
