@@ -57,6 +57,8 @@ struct SiteTable: Sendable {
                 .map { ($0.prefix, LoosePath($0.prefix), $0.service) }
         }
 
+        /// Finds the service of a path.
+        ///
         /// The path goes to the application as it is. So it must have the same prefix for a server
         /// that takes it literally, and for one that decodes and tidies all it can.
         func match(_ path: String) -> Match {

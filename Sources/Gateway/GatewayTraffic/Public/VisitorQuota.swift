@@ -62,7 +62,9 @@ final class VisitorQuota: ConnectionQuota {
 }
 
 /// Counts the descriptors that visitors can have a node open: their own connections, and those to
-/// the node's instances. An eighth of all is left for the API, the lanes and the journal.
+/// the node's instances.
+///
+/// An eighth of all is left for the API, the lanes and the journal.
 final class DescriptorBudget: Sendable {
     /// Less than the total, so that idle visitors leave room for the requests of others.
     let forVisitors: Int
