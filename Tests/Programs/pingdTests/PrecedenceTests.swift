@@ -174,7 +174,9 @@ import Testing
             let file = try TemporaryFile("\(name): \(text)")
             let key = try read(file: file.path)
             var meant: Set = name == "serf" ? Self.delegateVersions : []
-            if ["public-listen", "service-register"].contains(name) { meant = ["shutdown-timeout"] }
+            if ["public-listen", "service-register"].contains(name) {
+                meant = ["shutdown-timeout"]
+            }
             let differences = flag.differences(from: try read()).map(\.name)
             #expect(differences.filter { !meant.contains($0) } == [name])
             #expect(flag.differences(from: variable).map(\.name) == [])
