@@ -96,7 +96,7 @@ package struct StorageFacts: Sendable {
     package var isNearlyFull: Bool = false
     package var deadLetters: Int = 0
     package var consumers: [Consumer] = []
-    /// The consumers that have stopped asking, or have failed at so many messages twice.
+    /// Consumers that are absent or keep failing, with the number of messages affected.
     package var stuck: [(name: String, isAbsent: Bool, messages: Int)] = []
     /// The durable messages that no reader has fetched, by topic.
     package var unread: [(name: String?, messages: Int, idle: Duration)] = []

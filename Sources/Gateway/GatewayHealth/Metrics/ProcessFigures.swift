@@ -42,7 +42,7 @@ struct ProcessFigures: Sendable {
             residentBytes: memory?.resident,
             virtualBytes: memory?.virtual,
             openDescriptors: descriptors,
-            maximumDescriptors: descriptorLimit,
+            maximumDescriptors: UInt64(Descriptor.limit),
             startSeconds: start
         )
     }
@@ -70,12 +70,6 @@ struct ProcessFigures: Sendable {
         let perSecond = Double(max(1, sysconf(Int32(_SC_CLK_TCK))))
         return now - (sinceBoot - ticks / perSecond)
     }()
-
-    private static var descriptorLimit: UInt64? {
-        var limit = rlimit()
-        let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-        return getrlimit(kind, &limit) == 0 ? UInt64(limit.rlim_cur) : nil
-    }
 
     /// Linux 6.2 and newer tell the number as the folder's size; older ones need a count.
     private static var descriptors: UInt64? {

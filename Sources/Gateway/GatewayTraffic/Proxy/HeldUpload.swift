@@ -22,7 +22,7 @@ final class HeldUpload: Sendable {
     enum Outcome: Sendable {
         /// The body, or its beginning; the client may send `wanted` more bytes unasked.
         case collected([UInt8], wanted: Int)
-        /// The client has left or stalled after so many bytes.
+        /// The client has left or stalled; `after` counts the bytes that it has sent.
         case abandoned(after: Int)
     }
 

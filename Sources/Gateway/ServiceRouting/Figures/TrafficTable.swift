@@ -17,7 +17,7 @@ package struct TrafficKey: Hashable, Comparable, Sendable {
     }
 }
 
-/// The tallies of one node, of which there is a limited number.
+/// One node's tallies of requests, at most `limit`.
 package struct TrafficTable: Sendable {
     package static let limit: Int = 2_500
     /// The rest is kept for services, so that many instances cannot hide a failing service.
