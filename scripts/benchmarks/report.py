@@ -160,7 +160,7 @@ ROWS = [
     Row("public GET of 1 KiB, CPU of both hops", "traffic", "cpu", "us", "haproxy",
         ratio_at_most=1),
     Row("the same with an access log (other: without)", "traffic", "logged-cpu", "us", "pingd",
-        "cpu", ratio_at_most=1.1),
+        "unlogged-cpu", ratio_at_most=1.1),
     Row("one public request alone, p50", "traffic", "alone-p50", "ms", "haproxy",
         ratio_at_most=1.3),
     *(Row(f"1 GiB {way}, {title}", "traffic", f"{kind}-{way}", "ms", "haproxy", ratio_at_most=1.1)
@@ -170,7 +170,7 @@ ROWS = [
     *(row for kind, title in STREAMS.items() for row in [
         Row(f"10,000 {title}, memory of each at both hops", "streams", f"{kind}-each", "KiB",
             "haproxy", at_most=16),
-        Row("a request beside them, CPU (other: before)", "streams", f"{kind}-with-cpu", "us",
+        Row("a request beside them, CPU (other: without)", "streams", f"{kind}-with-cpu", "us",
             "pingd", f"{kind}-without-cpu", ratio_at_most=1.1),
         Row("the same, p50", "streams", f"{kind}-with-p50", "ms", "pingd", f"{kind}-without-p50",
             ratio_at_most=1.1),

@@ -104,6 +104,29 @@ load_site() {
         "http://$(at "$public_offset")/small?page="
 }
 
+# at_twin COMMAND...: with the ports and pids of two more nodes, before the same applications.
+at_twin() {
+    local base=$((base + 10)) hops=("${started[@]:4:2}")
+    local application_offset=$((application_offset - 10)) chat_offset=$((chat_offset - 10))
+    "$@"
+}
+
+# run_twin KIND [OPTION...]
+run_twin() {
+    at_twin run_node_hops "$@"
+    at_twin wait_for 20 all_ways_lead_on
+}
+
+# load_both PREFIX TWIN_PREFIX: in short turns, because the machine's speed drifts by more than the
+# difference between the pairs.
+load_both() {
+    local turn turns=$((2 * members_seconds)) members_seconds=1
+    for ((turn = 0; turn < turns; turn++)); do
+        load_site "$1" "${wrk_members[@]}"
+        at_twin load_site "$2" "${wrk_members[@]}"
+    done
+}
+
 # time_visit NAME ARGUMENT...: the median of three visits.
 time_visit() {
     local i
@@ -131,7 +154,8 @@ measure_traffic() {
     end_all_nodes
     is_pingd "$1" || return 0
     run_hops "$1" --access-log "$scratch/access.log"
-    load_site logged- "${wrk_members[@]}"
+    run_twin "$1"
+    load_both logged- unlogged-
     end_all_nodes
     rm "$scratch/access.log"
 }
@@ -144,7 +168,8 @@ measure_streams() {
     is_pingd "$1" || count=$((count / 10))
     for kind in upgrade events tcp; do
         run_hops "$1"
-        load_site "$kind-without-" "${wrk_members[@]}"
+        if is_pingd "$1"; then run_twin "$1"; fi
+        load_site warm- "${wrk_members[@]}" > /dev/null
         before=$(hops_kib) offset=$public_offset
         [[ $kind != tcp ]] || offset=$chat_forward_offset
         : > "$scratch/streams"
@@ -154,7 +179,7 @@ measure_streams() {
         wait_for 180 grep -q open "$scratch/streams" ||
             { echo "bench: $count streams did not open" >&2; exit 1; }
         awk "BEGIN { print \"$kind-each\", ($(hops_kib) - $before) / $count }"
-        load_site "$kind-with-" "${wrk_members[@]}"
+        if is_pingd "$1"; then load_both "$kind-with-" "$kind-without-"; fi
         kill -USR1 "${started[-1]}"
         wait "${started[-1]}"
         unset 'started[-1]'
