@@ -228,6 +228,19 @@ import Testing
         #expect(try node.ask(["consumers", "dead", "-o", "ndjson"]).output == "")
     }
 
+    @Test func `dead letters are processed again, and only those that fail stay`() throws {
+        let node = try KeepingNode("node1", ["--delivery-attempts", "1"])
+        try node.fill(["bad", "good"])
+        for flags in [["--lease", "1s"], ["--wait", "60s"]] {
+            _ = try node.ask(["consumers", "next", "m", "--limit", "2"] + flags)
+        }
+        #expect(try node.ask(["consume", "other", "--dead", "--", "cat"]).output == "")
+        let first = try node.ask(["consume", "m", "--dead", "--", "grep", "good"])
+        #expect((first.status, first.output) == (2, "good\n"))
+        #expect(try node.ask(["consume", "m", "--dead", "--", "cat"]).output == "bad")
+        #expect(try node.ask(["consumers", "dead", "-o", "ndjson"]).output == "")
+    }
+
     @Test func `a durable message waits in the node for a member that is away`() throws {
         let node = try KeepingNode("node1")
         let away = try NodeProcess("node2", ["--join", node.node.address])

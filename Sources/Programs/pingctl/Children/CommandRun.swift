@@ -14,7 +14,7 @@ struct CommandRun {
     private let begin = ContinuousClock.now
     private let lease: Duration
     private let outputLimitBytes: Int?
-    private var isLate = false
+    private(set) var isLate = false
 
     init(
         _ words: [String],

@@ -13,7 +13,7 @@ struct ConsumeCommand: TableCommand {
             pingd --data-dir. Every consumer gets every message; processes that use the same \
             consumer name share them. A message that is not acknowledged within --lease is \
             delivered again. After five attempts it becomes a dead letter, see pingctl consumers \
-            dead.
+            dead. Once the cause is mended, --dead runs the command for those.
 
             Without a command, a message is acknowledged when it has been shown. In a pipe, that \
             is when the program behind it has read the line; a slow one gets few messages at a \
@@ -35,6 +35,7 @@ struct ConsumeCommand: TableCommand {
               pingctl consume audit --drain -o ndjson >> audit.log
               pingctl consume jobs --topic resize -o ndjson | ./worker
               pingctl consume mailer --no-pings --lease 2m -- ./send-mail
+              pingctl consume mailer --dead -- ./send-mail
               pingctl consume jobs --no-pings --start next -- sh -c 'jq .job | xargs ./run'
             """
     )
@@ -54,6 +55,14 @@ struct ConsumeCommand: TableCommand {
     @Flag(help: "Stop when the inbox has no more messages.")
     var drain = false
 
+    @Flag(
+        help: ArgumentHelp(
+            "Run the command once for each dead letter of the consumer instead, and delete those "
+                + "that succeed. Needs the permission operate."
+        )
+    )
+    var dead: Bool = false
+
     @OptionGroup(title: "Following")
     var staying: FollowOptions
 
@@ -65,6 +74,9 @@ struct ConsumeCommand: TableCommand {
 
     func validate() throws {
         guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }
+        guard !dead || !command.isEmpty else {
+            throw ValidationError("--dead needs a command after --; consumers dead only shows them")
+        }
     }
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
@@ -74,7 +86,7 @@ struct ConsumeCommand: TableCommand {
         let client = try connection.client(environment: session.environment)
         CommandRun.prepare(client.pool, session.console)
         var loop: ConsumeLoop = ConsumeLoop(self, client, session)
-        return try loop.run()
+        return try dead ? loop.runDeadLetters() : loop.run()
     }
 }
 

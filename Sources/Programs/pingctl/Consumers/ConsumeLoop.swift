@@ -17,6 +17,8 @@ struct ConsumeLoop {
     private var table: MessageTable
     /// `nil` unless lines go into a pipe.
     private var feeder: PipeFeeder?
+    private var finished: Int = 0
+    private var failed: Int = 0
 
     init(_ options: ConsumeCommand, _ client: GatewayClient, _ session: CommandContext) {
         (self.options, self.client, self.session) = (options, client, session)
@@ -30,7 +32,7 @@ struct ConsumeLoop {
     }
 
     mutating func run() throws(PingctlError) -> ExitStatus {
-        var (left, finished, failed) = (options.count ?? .max, 0, 0)
+        var left: Int = options.count ?? .max
         while left > 0 {
             // Messages that a slow reader has not got belong to a drain too.
             let isOwed: Bool = feeder?.returnTime.map { $0 > .now } ?? false
@@ -46,17 +48,28 @@ struct ConsumeLoop {
                 continue
             }
             left -= 1
-            if let reason = try runCommand(for: first) {
-                failed += 1
-                let time = first.attempt == 1 ? "" : " (attempt \(first.attempt))"
-                session.console.complain("message \(first.message.seq)\(time): \(reason)")
-            } else {
-                try acknowledge([first])
-                finished += 1
-            }
+            if try process(first.message, attempt: first.attempt) { try acknowledge([first]) }
         }
-        return failed == 0 ? .done : finished == 0 ? .no : .partly
+        return status
     }
+
+    mutating func runDeadLetters() throws(PingctlError) -> ExitStatus {
+        var last: UInt64 = 0
+        while finished + failed < options.count ?? .max, !Signals.haveInterrupted {
+            let query: QueryText = QueryText([
+                "consumer": options.consumer.name, "after": "\(last)", "limit": "1",
+            ])
+            let page = try client.ask("/messages/dead" + query.text, for: DeadLettersBody.self)
+            guard let letter = page.body.letters.first else { break }
+            last = letter.number
+            guard try process(letter.message, attempt: letter.attempts + 1) else { continue }
+            try client.delete("/messages/dead/\(last)")
+        }
+        if last == 0 { session.console.complain("\(options.consumer.name) has no dead letters") }
+        return status
+    }
+
+    private var status: ExitStatus { failed == 0 ? .done : finished == 0 ? .no : .partly }
 
     /// Returns `nil` after SIGINT or SIGTERM.
     private mutating func lease(upTo count: Int) throws(PingctlError) -> Page? {
@@ -105,11 +118,24 @@ struct ConsumeLoop {
         for sentence in result?.body.missed(by: name) ?? [] { session.console.complain(sentence) }
     }
 
+    /// Returns whether the command has succeeded; otherwise says why not.
+    private mutating func process(_ message: MessageBody, attempt: Int) throws(PingctlError) -> Bool
+    {
+        guard let reason = try runCommand(for: message, attempt: attempt) else {
+            finished += 1
+            return true
+        }
+        failed += 1
+        let time: String = attempt == 1 ? "" : " (attempt \(attempt))"
+        session.console.complain("message \(message.seq)\(time): \(reason)")
+        return false
+    }
+
     /// Runs the command for one message, and passes its output on.
     ///
     /// - Returns: why it has failed; `nil` if it has not.
-    private func runCommand(for leased: LeaseBody.Leased) throws(PingctlError) -> String? {
-        let message = leased.message
+    private func runCommand(for message: MessageBody, attempt: Int) throws(PingctlError) -> String?
+    {
         guard let base64 = message.base64, let payload = Data(base64Encoded: base64) else {
             throw .foreignAnswer(status: 200, client.server)
         }
@@ -119,7 +145,7 @@ struct ConsumeLoop {
         variables["PINGCTL_MESSAGE_FROM"] = message.from
         variables["PINGCTL_MESSAGE_TOPIC"] = message.topic
         variables["PINGCTL_MESSAGE_VIA"] = message.via
-        variables["PINGCTL_MESSAGE_ATTEMPT"] = "\(leased.attempt)"
+        variables["PINGCTL_MESSAGE_ATTEMPT"] = "\(attempt)"
         variables["PINGCTL_MESSAGE_RECEIVED_AT"] = message.receivedAt
         var run: CommandRun
         do {
@@ -134,6 +160,6 @@ struct ConsumeLoop {
             return CommandRun.sentence(of: error, options.command[0])
         }
         try run.finish(in: client.pool, session.console)
-        return run.failure
+        return run.failure.map { run.isLate ? $0 + "; give it a longer --lease" : $0 }
     }
 }

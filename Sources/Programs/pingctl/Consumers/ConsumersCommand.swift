@@ -106,7 +106,7 @@ struct ForgetConsumerCommand: GatewayCommand {
 }
 
 extension GatewayClient {
-    fileprivate func delete(_ target: String) throws(PingctlError) {
+    func delete(_ target: String) throws(PingctlError) {
         var request = request(target)
         request.method = "DELETE"
         try order(request)
