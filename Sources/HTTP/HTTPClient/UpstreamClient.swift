@@ -67,6 +67,20 @@ package final class UpstreamClient: Sendable {
         }
     }
 
+    /// Connects and hangs up; `listener` gets `connected`, and then `reacted` if the upstream does.
+    package func knock(_ listener: @escaping @Sendable (UpstreamCheck) -> Void) -> UpstreamRequest {
+        start(ClientRequest(.get, "/", fields: [:]), for: .knock) { events in
+            for event in events {
+                switch event {
+                case .taken: listener(.connected)
+                case .end: listener(.reacted)
+                case .failed(let error): listener(.failed(error))
+                default: break
+                }
+            }
+        }
+    }
+
     private func start(
         _ request: ClientRequest,
         for purpose: RequestPurpose,
@@ -104,11 +118,15 @@ enum RequestPurpose: Sendable {
     case check
     /// The request is complete once its connection is made, and is never sent.
     case connectionCheck
+    /// Only the end of the stream is sent; the request is complete when anything comes back.
+    case knock
 }
 
 /// The result of checking an upstream.
 package enum UpstreamCheck: Equatable, Sendable {
     case connected
+    /// The program has sent something or closed the connection, so it does not hang.
+    case reacted
     case responded(HTTPStatus)
     case failed(UpstreamError)
 }

@@ -60,10 +60,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
 
     /// Sends `exchange`; the connection must be idle.
     func begin(_ exchange: ActiveRequest) {
-        guard exchange.purpose != .connectionCheck else {
-            close()
-            return upstream.complete(exchange, HeaderFields())
-        }
+        if exchange.purpose == .connectionCheck { return completeCheck(exchange) }
+        if exchange.purpose == .knock { return knock(exchange) }
         self.exchange = exchange
         exchange.connection = self
         exchange.isSent = true
@@ -72,6 +70,20 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         for content in held.content { machine.write(content, at: now) }
         if let trailers = held.end { machine.endRequest(trailers: trailers, at: now) }
         scheduleEndOfTurn()
+    }
+
+    /// Waits without a deadline; the request's owner cancels it.
+    private func knock(_ exchange: ActiveRequest) {
+        if let timer = timer.take() { upstream.loop.cancel(timer.id) }
+        shutDown()
+        try? watch(.read)
+        exchange.report(.taken(0))
+        exchange.deliver()
+    }
+
+    private func completeCheck(_ exchange: ActiveRequest) {
+        close()
+        upstream.complete(exchange, HeaderFields())
     }
 
     func write(_ content: [UInt8]) {
@@ -120,6 +132,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             begin(exchange)
             return
         }
+        if let exchange, exchange.purpose == .knock { return completeCheck(exchange) }
         if watched?.contains(.read) == true, readiness.contains(.read) || hasHungUp {
             read()
         } else if hasHungUp, watched?.contains(.write) != true {

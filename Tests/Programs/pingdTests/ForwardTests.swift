@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Synchronization
 import TestSupport
 import Testing
 
@@ -82,6 +83,25 @@ struct ReloadedNode {
         } catch let failure as TestSocket.Failure {
             return failure.code == ECONNRESET
         }
+    }
+
+    @Test(arguments: [0, 20])
+    func `a silent server hangs only if it has reacted before`(reactions: Int) throws {
+        let held = Mutex<[TestConnection]>([])
+        let server = try ScriptedServer { connection, _ in
+            let count: Int = held.withLock { all in
+                all.append(connection)
+                return all.count
+            }
+            if count <= reactions { try connection.send("hello") }
+        }
+        let node = try ReloadedNode(
+            "n",
+            "service: db=tcp://127.0.0.1:\(server.listener.port)\n"
+                + "service-check-interval: 100ms\nservice-check-timeout: 100ms"
+        )
+        try eventually { held.withLock { $0.count } > reactions + 5 }
+        try node.wait(forHealthy: reactions == 0 ? 1 : 0, of: "db")
     }
 
     @Test func `a server speaks first, and answers after the client's end`() throws {

@@ -33,7 +33,12 @@ final class HealthCheck: Sendable {
         var request: UpstreamRequest?
         var command: Task<Void, Never>?
         var startupStatuses: ClosedRange<Int>?
+        /// How many knocks in a row the application has reacted to, up to `habit`.
+        var reactions: Int = 0
     }
+
+    /// After so many reactions, silence means that the application hangs; some never react.
+    private static let habit: Int = 3
 
     private let instance: InstanceDefinition
     private let client: UpstreamClient
@@ -84,11 +89,28 @@ final class HealthCheck: Sendable {
         }
         let statuses: [ClosedRange<Int>]? = present.startupStatuses.map { [$0] } ?? check.statuses
         let path: String? = present.startupStatuses == nil ? check.path : "/"
-        let request: UpstreamRequest = client.check(path: path, host: check.host) {
-            finish(Self.judge($0, expecting: statuses))
-        }
+        let request: UpstreamRequest =
+            path == nil && !instance.speaksHTTP
+            ? knock(after: present.reactions, finish)
+            : client.check(path: path, host: check.host) {
+                finish(Self.judge($0, expecting: statuses))
+            }
         state.withLock { $0.request = request }
         client.thread.after(check.timeout) { finish(CheckResult(.timeout)) }
+    }
+
+    /// Checks a TCP server, whose system accepts connections even while it hangs.
+    private func knock(after reactions: Int, _ finish: @escaping @Sendable (CheckResult) -> Void)
+        -> UpstreamRequest
+    {
+        client.knock { [weak self] result in
+            if result == .connected, reactions == Self.habit { return }
+            // After a refusal, another program may take the port.
+            self?.state.withLock {
+                $0.reactions = result == .reacted ? min(reactions + 1, Self.habit) : 0
+            }
+            finish(Self.judge(result, expecting: nil))
+        }
     }
 
     /// Takes the first result of a round.
@@ -108,7 +130,7 @@ final class HealthCheck: Sendable {
         -> CheckResult
     {
         switch result {
-        case .connected: return .passed(byRedirect: false)
+        case .connected, .reacted: return .passed(byRedirect: false)
         case .failed(let error): return CheckResult(error)
         case .responded(let status):
             let code: Int = Int(status.code)
