@@ -20,7 +20,7 @@ import Testing
     private func lines(of path: String, after word: String, _ node: NodeProcess) throws -> Int {
         _ = try node.ask("GET /services/api/proxy/\(word)")
         func text() throws -> String { try String(contentsOfFile: path, encoding: .utf8) }
-        try eventually(word) { try text().contains(word) }
+        try eventually(word) { (try? text())?.contains(word) == true }
         return try text().split(separator: "\n")
             .map { try JSONSerialization.jsonObject(with: Data($0.utf8)) }.count
     }
@@ -62,7 +62,7 @@ import Testing
         #expect(line?.contains(#""scheme":"tcp","service":"db","member":"n""#) == true)
     }
 
-    @Test func `the log follows a truncation, a rotation and a new path`() throws {
+    @Test func `the log follows a truncation, a deletion, a rotation and a new path`() throws {
         let (path, old, other) = (Temporary.path(), Temporary.path(), Temporary.path())
         let settings = try TemporaryFile("access-log: \(path)")
         let node = try start("--config", settings.path)
@@ -78,6 +78,8 @@ import Testing
         #expect(try lines(of: path, after: "first", node) == 1)
         #expect(truncate(path, 0) == 0)
         #expect(try lines(of: path, after: "truncated", node) == 1)
+        #expect(unlink(path) == 0)
+        #expect(try lines(of: path, after: "deleted", node) == 1)
         #expect(rename(path, old) == 0)
         try reload(other + "/missing", until: "nothing was reloaded")
         #expect(try lines(of: path, after: "rotated", node) == 1)

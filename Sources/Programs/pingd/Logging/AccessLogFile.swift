@@ -25,6 +25,12 @@ final class AccessLogFile: Sendable {
 
     deinit { close(descriptor) }
 
+    var isDeleted: Bool {
+        var status: stat = stat()
+        return isRegular && !Self.standardOutput.contains(path) && fstat(descriptor, &status) == 0
+            && status.st_nlink == 0
+    }
+
     /// Returns `nil` without a path.
     static func open(_ path: String?) throws(StartFailure) -> AccessLogFile? {
         guard let path else { return nil }
@@ -57,6 +63,7 @@ final class AccessLogFile: Sendable {
 
     /// Writes some of the lines, and returns their bytes; 0 if a pipe has stayed full for a second.
     func write(_ lines: ArraySlice<UInt8>) throws(Failure) -> Int {
+        guard !isDeleted else { throw Failure(errno: ENOENT) }
         var part: ArraySlice<UInt8> = lines
         if !isRegular {
             var wait: pollfd = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)

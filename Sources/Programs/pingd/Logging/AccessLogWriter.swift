@@ -47,7 +47,7 @@ final class AccessLogWriter: Sendable {
     /// Opens the present path again, if it can; this may block.
     func reopen() {
         guard let next = try? AccessLogFile.open(file?.path) else { return }
-        state.withLock { $0.file = next }
+        state.withLock { if $0.file?.path == next.path { $0.file = next } }
     }
 
     /// Writes the waiting lines, and gives up after `limit`.
@@ -63,6 +63,7 @@ final class AccessLogWriter: Sendable {
     }
 
     private func write() {
+        if file?.isDeleted == true { reopen() }
         log.drain { bytes in
             guard let file else { return nil }
             do throws(AccessLogFile.Failure) {
