@@ -2789,6 +2789,10 @@ paths:
           description: When WebSockets and event streams are ended. The default is `15s`.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
+        - name: crashed
+          in: query
+          description: Whether the application has crashed; the node then reports `instance-expired`.
+          schema: { type: boolean }
       responses:
         '200': { $ref: '#/components/responses/InstanceDetails' }
         '400': { $ref: '#/components/responses/InvalidRequest' }

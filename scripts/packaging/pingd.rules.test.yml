@@ -221,6 +221,8 @@ tests:
         values: '2x10'
       - series: 'pingd_access_log_lost_lines_total{job="pingd",instance="a"}'
         values: '0x5 9x4'
+      - series: 'pingd_reload_failed{job="pingd",instance="a"}'
+        values: '1x10'
       - series: 'pingd_consumers_stuck{job="pingd",instance="a"}'
         values: '0x5 1x4'
     promql_expr_test:
@@ -231,4 +233,18 @@ tests:
           - { labels: '{alertname="PingdInstanceFails",service="busy"}', value: 1 }
           - { labels: '{alertname="PingdInstanceFlaps",service="api"}', value: 1 }
           - { labels: '{alertname="PingdAccessLogLosesLines"}', value: 1 }
+          - { labels: '{alertname="PingdReloadFailed"}', value: 1 }
           - { labels: '{alertname="PingdConsumerStuck"}', value: 1 }
+
+  - name: messages without a reader pile up, and those with one do not
+    interval: 5m
+    input_series:
+      - series: 'pingd_inbox_owed_messages{job="pingd",instance="deserted"}'
+        values: '0+1x15'
+      - series: 'pingd_inbox_owed_messages{job="pingd",instance="read"}'
+        values: '0+1x7 0+1x7'
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PingdMessagesPileUp",alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{instance="deserted"}', value: 1 }

@@ -270,6 +270,16 @@ groups:
           description: >-
             A consumer has stopped, or keeps failing at its messages. pingctl status names it.
 
+      - alert: PingdMessagesPileUp
+        expr: delta(pingd_inbox_owed_messages[2h]) > 0 and resets(pingd_inbox_owed_messages[2h]) == 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Messages pile up at {{ $labels.instance }}
+          description: >-
+            Those that wait for a reader have not got fewer for an hour. Start their reader;
+            pingctl status names the consumer or topic.
+
       - alert: PingdJournalFails
         expr: increase(pingd_journal_failures_total[5m]) > 0 or increase(pingd_inbox_lost_messages_total[5m]) > 0
         for: 5m
@@ -316,9 +326,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses HTTP connections"
           description: >-
-            It has reached http-max-connections, the limit for one address, or its limit of
-            descriptors. Check whether clients close their connections; pingd_http_connections has
-            the number of open ones.
+            It has reached http-max-connections, public-max-connections, the limit for one address,
+            or its limit of descriptors. Check whether clients close their connections;
+            pingd_http_connections has the number of open ones.
+
+      - alert: PingdReloadFailed
+        expr: pingd_reload_failed > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} could not load a setting or certificate"
+          description: >-
+            Its next start may fail. Correct what its log names, and reload it.
 
       - alert: PingdCertificateExpires
         expr: >-

@@ -100,6 +100,8 @@ package struct StorageFacts: Sendable {
     package var stuck: [(name: String, isAbsent: Bool, messages: Int)] = []
     /// The durable messages that no reader has fetched, by topic.
     package var unread: [(name: String?, messages: Int, idle: Duration)] = []
+    /// Whether durable messages were read without a consumer since the node's start.
+    package var hasHadReader: Bool = true
     package var unreadLoss: Loss?
     package var outbox: [Recipient] = []
     let readerTimeout: Duration

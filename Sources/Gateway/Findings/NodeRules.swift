@@ -50,7 +50,7 @@ enum NodeRules {
             FindingBody(
                 .reloadFailed,
                 of: node.name,
-                "The last reload of \(node.name) has failed, and its next start may fail too.",
+                "\(node.name) could not load a setting or certificate; its next start may fail.",
                 advice: "Correct the setting or file that its log names, and reload it again."
             )
         ]

@@ -8,6 +8,8 @@ struct StorageRules {
     private static let lossMemory: Duration = .seconds(3_600)
     /// How long messages may wait for a reader that is away, in an inbox that has room.
     private static let idleTime: Duration = .seconds(3_600)
+    /// The same at a node that has seen no reader since its start.
+    private static let firstReaderTime: Duration = .seconds(60)
     /// Members that get a finding of their own about the outbox.
     private static let shownRecipients: Int = 5
 
@@ -109,7 +111,7 @@ struct StorageRules {
                 about: name,
                 "The consumer \(name) of \(node.name) "
                     + (isAbsent
-                        ? "has stopped, with \(Self.text(count)) waiting."
+                        ? "is away, with \(Self.text(count)) waiting."
                         : "keeps failing at \(Self.text(count))."),
                 advice: isAbsent
                     ? "Start its program again, or delete the consumer."
@@ -124,7 +126,8 @@ struct StorageRules {
             let hasConsumer = stored.consumers.contains {
                 $0.topics.isEmpty || topic.name.map($0.topics.contains) == true
             }
-            guard !hasConsumer, holdsMuch || isLong(topic.idle) else { return nil }
+            let isDeserted: Bool = !stored.hasHadReader && topic.idle >= Self.firstReaderTime
+            guard !hasConsumer, holdsMuch || isDeserted || isLong(topic.idle) else { return nil }
             let subject = topic.name.map { " with the topic \($0)" } ?? ""
             return FindingBody(
                 .messagesUnread,
@@ -169,8 +172,8 @@ struct StorageRules {
                 of: node.name,
                 "\(node.name) has \(stored.deadLetters) dead letters: messages that a consumer "
                     + "never acknowledged.",
-                advice: "See pingctl consumers dead; afterwards delete them with pingctl "
-                    + "consumers discard."
+                advice: "See pingctl consumers dead. Process them with pingctl consume --dead, or "
+                    + "delete them with pingctl consumers discard."
             )
         ]
     }

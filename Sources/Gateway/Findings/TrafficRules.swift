@@ -110,9 +110,9 @@ struct TrafficRules {
             .instanceExpired,
             of: node.name,
             about: service,
-            "The service \(service) has lost its instance \(id) at \(node.name), because the "
-                + "registration was not renewed.",
-            advice: "Start it again; the program that registered it hangs or was killed."
+            "The service \(service) has lost its instance \(id) at \(node.name): it has "
+                + "crashed, or its registration was not renewed.",
+            advice: "Read its log, and start it again."
         )
     }
 

@@ -124,8 +124,8 @@ struct ConsumerTests {
 
     @Test func `a consumer is stuck if it fails twice, or if its worker stays away`() async throws {
         try await folder.once { journal async throws in
-            func stuck(workers: Set<String> = ["billing"]) async throws -> [String] {
-                try await journal.perform(.stuckConsumers(workers: workers)).map {
+            func stuck(occasional: Set<String> = []) async throws -> [String] {
+                try await journal.perform(.stuckConsumers(occasional: occasional)).map {
                     "\($0.isAbsent ? "absent" : "failing") \($0.messages)"
                 }
             }
@@ -137,7 +137,7 @@ struct ConsumerTests {
             }
             folder.wall += 30_000
             #expect(try await stuck() == ["absent 2"])
-            #expect(try await stuck(workers: []) == [])
+            #expect(try await stuck(occasional: ["billing"]) == [])
             _ = try await lease(journal)
             #expect(try await stuck() == ["failing 2"])
             _ = try await journal.perform(.acknowledge([1, 2], by: "billing"))

@@ -71,6 +71,17 @@ import Testing
         #expect(run.errors.wait(for: "listens on all addresses") != nil)
     }
 
+    @Test func `a command that crashes is a finding until it runs again`() throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let run = try start("echo $$; " + script("v1"), at: node.url)
+        _ = try #require(run.errors.wait(for: "is healthy at"))
+        kill(try run.output.firstLine("a process id") { pid_t($0) }, SIGKILL)
+        #expect(try run.waitForExit() == 137)
+        try eventually { try node.ask("GET /status").body.contains("instance-expired") }
+        _ = try deploy("v2", at: node)
+        try eventually { try !node.ask("GET /status").body.contains("instance-expired") }
+    }
+
     @Test func `a service manager hears that the command is ready once it serves`() throws {
         let node = try NodeProcess("node", Self.allowing)
         let path: String = Temporary.path()

@@ -56,6 +56,7 @@ struct JournalFigures: Sendable {
     /// The messages of the inbox that wait for a reader.
     var backlog: Amount = .zero
     var unread: UnreadMessages = UnreadMessages()
+    var hasHadReader: Bool = true
     /// The members for which durable messages wait.
     var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
     var limits: JournalLimits = JournalLimits()
@@ -74,6 +75,7 @@ struct JournalFigures: Sendable {
         }
         facts.stuck = stuck.map { ($0.name, $0.isAbsent, $0.messages) }
         facts.unread = unread.topics.map { ($0.name, $0.messages, $0.idle) }
+        facts.hasHadReader = hasHadReader
         facts.unreadLoss = unread.sinceLoss.map { (unread.lost, $0) }
         let all: Amount = outbox.reduce(Amount.zero) { $0 + $1.recipient.held }
         let half: Amount = limits.outboxShare(whileHolding: all) / 2

@@ -3,10 +3,14 @@
 package import Counting
 import Synchronization
 
-/// Whether the node's last reload has failed, so that its files are not what it runs with.
+/// Whether the node's files are not what it runs with, as after a failed reload.
 package final class ReloadResult: Sendable {
     private static let metrics: [Metric<Bool>] = [
-        .gauge("reload_failed", "1 if the last reload has failed.", named: .reloadFailed) {
+        .gauge(
+            "reload_failed",
+            "1 if a setting or certificate was not loaded.",
+            named: .reloadFailed
+        ) {
             $0 ? 1 : 0
         }
     ]

@@ -144,6 +144,7 @@ struct SelfExamination: Sendable {
             return stored
         }
         (stored.consumers, stored.unread) = (consumers, unread)
+        stored.hasHadReader = feed.hasHadReader
         stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
         if let queue = self.consumers {
             let stuck: [StuckConsumer]? = await Self.answer { queue.findStuck($0) } ?? nil

@@ -307,6 +307,8 @@ package final class Feed: Sendable {
     /// Notes that a reader has had these messages, so that the journal may delete them.
     func noteFetch(of numbers: [UInt64]) { fetches?.add(numbers) }
 
+    package var hasHadReader: Bool { fetches?.hasAny == true }
+
     /// See `EventLog.start`.
     func start(after: UInt64?) -> (place: UInt64, gap: EventGap?) {
         state.withLock { $0.log.start(after: after) }

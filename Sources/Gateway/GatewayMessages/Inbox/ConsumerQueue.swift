@@ -58,8 +58,8 @@ package final class ConsumerQueue: Sendable {
         var leased: UInt64 = 0
         var acknowledged: UInt64 = 0
         var dead: UInt64 = 0
-        /// The consumers that have waited for messages, as a program does that runs all the time.
-        var workers: Set<String> = []
+        /// Whether each consumer that has come has waited, as a permanent worker does.
+        var hasWaited: [String: Bool] = [:]
         var stuck: Int = 0
     }
 
@@ -97,8 +97,8 @@ package final class ConsumerQueue: Sendable {
     /// what comes.
     func lease(_ wanted: Wanted) async throws(JournalError) -> LeaseAnswer? {
         let number = state.withLock { state in
-            if wanted.wait > .zero, state.workers.count < Self.waitingLimit {
-                state.workers.insert(wanted.consumer)
+            if state.hasWaited[wanted.consumer] != true, state.hasWaited.count < Self.waitingLimit {
+                state.hasWaited[wanted.consumer] = wanted.wait > .zero
             }
             state.last += 1
             return state.last
@@ -127,7 +127,8 @@ package final class ConsumerQueue: Sendable {
 
     /// Each self-examination calls this, which also sets the gauge.
     package func findStuck(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
-        journal.perform(.stuckConsumers(workers: state.withLock { $0.workers })) { [self] result in
+        let occasional: Set<String> = state.withLock { Set($0.hasWaited.filter { !$1 }.keys) }
+        journal.perform(.stuckConsumers(occasional: occasional)) { [self] result in
             if case .success(let stuck) = result { state.withLock { $0.stuck = stuck.count } }
             completion(try? result.get())
         }

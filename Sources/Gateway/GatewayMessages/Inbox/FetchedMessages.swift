@@ -14,6 +14,7 @@ final class FetchedMessages: Sendable {
     private struct State: Sendable {
         var waiting: Set<ClosedRange<UInt64>> = []
         var isBusy: Bool = false
+        var hasAny: Bool = false
     }
 
     private let journal: JournalStore
@@ -21,12 +22,16 @@ final class FetchedMessages: Sendable {
 
     init(_ journal: JournalStore) { self.journal = journal }
 
+    /// Whether a reader has had messages while durable ones were unread.
+    var hasAny: Bool { state.withLock { $0.hasAny } }
+
     /// - `numbers`: in ascending order.
     func add(_ numbers: [UInt64]) {
         guard !numbers.isEmpty, journal.statistics.backlog.unread > 0 else { return }
         let ranges = numbers.runs
         let isFirst = state.withLock { state in
             if state.waiting.count < Self.waitingLimit { state.waiting.formUnion(ranges) }
+            state.hasAny = true
             return !exchange(&state.isBusy, with: true)
         }
         if isFirst { report() }

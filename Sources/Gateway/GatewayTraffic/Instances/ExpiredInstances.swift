@@ -3,7 +3,7 @@
 import Determinism
 import ServiceRouting
 
-/// The services that have lost an instance because its registration was not renewed.
+/// The services that have lost an registered instance, because it crashed or was not renewed.
 ///
 /// Such an instance is in no list any more, so its loss would otherwise look like health.
 struct ExpiredInstances: Sendable {

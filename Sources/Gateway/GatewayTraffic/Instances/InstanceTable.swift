@@ -221,12 +221,18 @@ struct InstanceTable: Sendable {
         self[name] = instance
     }
 
+    /// Remembers that an instance is about to go, and not on purpose.
+    mutating func noteLoss(of name: InstanceName, at now: Instant) {
+        guard let instance = self[name] else { return }
+        expired.note(instance, among: instances(of: name.service), at: now)
+    }
+
     /// Does what follows from the checks, the open requests and the time.
     mutating func advance(to now: Instant) {
         for instance in all {
             if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
             guard let expiry = instance.expiry, expiry <= now else { continue }
-            expired.note(instance, among: instances(of: instance.name.service), at: now)
+            noteLoss(of: instance.name, at: now)
             remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
         }
         for instance in all where instance.isReplacing && instance.isConfirmed {

@@ -56,7 +56,8 @@ package struct InstancesRoute: Sendable {
     }
 
     private func remove(_ request: Request) throws(Problem) -> Handling {
-        try request.query.allow("timeout", "endStreams")
+        try request.query.allow("timeout", "endStreams", "crashed")
+        let hasCrashed: Bool = try request.query.flag("crashed") == true
         let timeout: Duration = try .timeout(request.query.single("timeout") ?? "30s")
         let streamTime: Duration =
             try request.query.single("endStreams").map(Registration.streamTime)
@@ -65,6 +66,7 @@ package struct InstancesRoute: Sendable {
         let before: OwnInstanceBody = try body(of: name, isStored: nil)
         try services.change { table, _ throws(Problem) in
             guard table[name]?.isRegistered != false else { throw .instanceOfSettings(name) }
+            if hasCrashed { table.noteLoss(of: name, at: MonotonicClock.now) }
             table.remove(name, streamsEnd: MonotonicClock.now + streamTime)
         }
         return .task(.instances(after: timeout)) {

@@ -22,8 +22,8 @@ extension JournalOperation {
 
     /// Returns the consumers whose work does not get done.
     ///
-    /// Only `workers` count as absent, because other consumers may come once an hour.
-    package static func stuckConsumers(workers: Set<String>) -> Self
+    /// Those in `occasional` never count as absent, because they may come once an hour.
+    package static func stuckConsumers(occasional: Set<String>) -> Self
     where Answer == [StuckConsumer] {
         .reading { journal throws(StorageFailure) in
             var stuck: [StuckConsumer] = []
@@ -40,7 +40,7 @@ extension JournalOperation {
                 else { continue }
                 let (ends, failing): (Int64, Int) = (try row.integer(0), try row.count(1))
                 let isAbsent: Bool =
-                    workers.contains(consumer.name) && ends <= journal.now
+                    !occasional.contains(consumer.name) && ends <= journal.now
                     && .milliseconds(journal.now - consumer.idleSince) >= StuckConsumer.absence
                 guard isAbsent || failing > 0 else { continue }
                 let messages: Int = isAbsent ? consumer.waiting + consumer.leases : failing

@@ -36,6 +36,9 @@ final class ServerProcess {
         return ending != nil
     }
 
+    /// Whether the command has ended, and not with 0.
+    var hasFailed: Bool { hasEnded() && ending != .exited(0) }
+
     /// Sends the group SIGTERM, waits for its end, and kills what is left after `limit`.
     func stop(within limit: Duration) -> (ending: ChildProcess.Ending, wasKilled: Bool) {
         defer { cwatchdog_remove(identifier) }

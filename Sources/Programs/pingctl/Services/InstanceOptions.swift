@@ -153,10 +153,15 @@ extension GatewayClient {
     func remove(
         _ name: InstanceArgument,
         wait: Duration,
-        endStreams: Duration?
+        endStreams: Duration?,
+        hasCrashed: Bool = false
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
-        try askRecent(
-            name.path + QueryText(["timeout": wait.text, "endStreams": endStreams?.text]).text,
+        let query: QueryText = QueryText([
+            "timeout": wait.text, "endStreams": endStreams?.text,
+            "crashed": hasCrashed ? "true" : nil,
+        ])
+        return try askRecent(
+            name.path + query.text,
             method: "DELETE",
             for: OwnInstanceBody.self,
             waiting: wait + Self.announcementTime

@@ -147,7 +147,7 @@ struct RunInstanceCommand: GatewayCommand {
                     + "bind it to \(address.host) and {port}"
             )
         }
-        registration.remove()
+        registration.remove(afterCrash: server.hasFailed && !Signals.haveInterrupted)
         let (ending, wasKilled) = server.stop(within: killAfter)
         if wasKilled {
             session.console.complain(

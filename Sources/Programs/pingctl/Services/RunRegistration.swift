@@ -79,7 +79,7 @@ struct RunRegistration {
     }
 
     /// Drains and removes the instance, as far as the node can be reached.
-    func remove() {
+    func remove(afterCrash: Bool = false) {
         guard registeredAt != nil else { return }
         let wait: Duration = options.drainTimeout
         let deadline: ContinuousClock.Instant = .now + wait
@@ -88,7 +88,8 @@ struct RunRegistration {
                 let answer = try node.remove(
                     name,
                     wait: wait,
-                    endStreams: options.instance.endStreams
+                    endStreams: options.instance.endStreams,
+                    hasCrashed: afterCrash && hasServed
                 )
                 guard answer.body.open > 0 else { return }
                 return console.complain(DrainCommand.sentence(open: answer.body.open, after: wait))

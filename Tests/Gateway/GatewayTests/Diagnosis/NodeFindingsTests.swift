@@ -98,6 +98,7 @@ import Testing
             { $0.stored = .init(stuck: [.init(name: "c", isAbsent: true, messages: 1)]) }
         ),
         ("messages-lost", { $0.stored = .init(consumers: [consumer(sinceLoss: 3_599)]) }),
+        ("messages-unread", { $0.stored = .init(unread: unread(idle: 60), hasHadReader: false) }),
         ("messages-unread", { $0.stored = .init(unread: unread(idle: 3_600)) }),
         ("inbox-full", { ($0.stored, $0.queues.values["inbox-full"]) = (.init(), 1) }),
         (
