@@ -135,7 +135,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
                 "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
-                "MemberAddresses", "Wire", "JSONText", logging,
+                "MemberAddresses", "Wire", "JSONText", deque, logging,
             ]
         ),
         .target(

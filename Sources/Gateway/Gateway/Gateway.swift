@@ -203,8 +203,8 @@ package final class Gateway: Sendable {
         await core.node?.streams.finishRequests(until: end)
     }
 
-    /// Has clients open a new connection for each further request, before the node leaves.
-    package func announceEnd() { for server in servers { server.closeAfterResponses() } }
+    /// Fails `/readyz`, and has clients open a new connection for each further request.
+    package func announceEnd() { core.server.announceEnd() }
 
     /// Refuses further user events, and gives the accepted ones a moment to reach the members.
     package func finishEvents() async { await core.node?.eventsAndQueries.finish() }

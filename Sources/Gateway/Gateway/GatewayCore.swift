@@ -69,7 +69,7 @@ package final class GatewayCore: ObserverDelegate {
         ServicesRoute(roster: roster).add(to: &routes)
         HistoryRoute(roster: roster, history: history).add(to: &routes)
         EventsRoute(feed: feed).add(to: &routes)
-        HealthRoute(roster: roster, access: access, feed: feed).add(to: &routes)
+        HealthRoute(roster: roster, access: access, feed: feed, server: server).add(to: &routes)
         DashboardRoute().add(to: &routes)
         DescriptionRoute().add(to: &routes)
         if node != nil || observing != nil {

@@ -132,7 +132,8 @@ import Testing
             "public-listen": "127.0.0.1:1", "publish": "h/a=b", "public-acme-webroot": "/",
             "public-acme-peer": "http://h", "public-trusted-proxy": "10.0.0.1",
             "public-ready-path": "/r", "public-shutdown-delay": "3s", "public-idle-timeout": "3s",
-            "public-max-connections": "9", "public-max-connections-per-address": "9",
+            "public-buffer": "9", "public-max-connections": "9",
+            "public-max-connections-per-address": "9",
             "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.

@@ -38,7 +38,8 @@ import Testing
         return node
     }
 
-    private func reload(_ node: NodeProcess, expecting text: String) throws {
+    private func reload(_ node: NodeProcess, expecting text: String, isPartial: Bool = false) throws
+    {
         let mark: Int = node.program.errors.lineCount
         node.program.send(signal: SIGHUP)
         let line: String = try node.program.errors.firstLine("the reload", from: mark) {
@@ -47,7 +48,7 @@ import Testing
         #expect(line.contains(text))
         try eventually {
             try node.ask("GET /status").body.contains("reload-failed")
-                == line.contains("nothing was")
+                == (isPartial || line.contains("nothing was"))
         }
     }
 
@@ -100,6 +101,49 @@ import Testing
         #expect(try node.ask("GET /members").status == 401)
         let metrics = try node.ask("GET /metrics", fields: ["Authorization: Bearer s3cret"])
         #expect(metrics.body.contains(#"code="404",method="GET",route="public"} 3"#))
+    }
+
+    @Test func `an application gets a whole upload, and is done before its visitor reads`() throws {
+        let content: [UInt8] = Array(String(repeating: "0123456789abc", count: 2_000_000).utf8)
+        let server = try ScriptedServer { connection, _ in
+            guard let head = try? connection.head() else { return }
+            let count: Int = head.contains("Length: \(content.count)") ? content.count : 0
+            let body: [UInt8] = try connection.bytes(count)
+            try connection.send(
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: \(count)\r\n\r\n"
+            )
+            try connection.send(body)
+        }
+        let inner = try NodeProcess("inner", ["--service", "web=\(server.url)"])
+        _ = try gateway(["--join", inner.address, "--publish", "shop.test=web"])
+        let visitor = try TestConnection(address)
+        try visitor.send("PUT / HTTP/1.1\r\nHost: shop.test\r\nTransfer-Encoding: chunked\r\n\r\n")
+        try visitor.send(Array("\(String(content.count, radix: 16))\r\n".utf8) + content)
+        try visitor.send("\r\n0\r\n\r\n")
+        try #require(try visitor.head().contains("Length: \(content.count)"))
+        #expect(try inner.ask("POST /services/web/drain").body.contains(#""open":0"#))
+        #expect(try Data(visitor.bytes(content.count)) == Data(content))
+    }
+
+    @Test func `one broken certificate stops neither the start nor a reload`() throws {
+        let (folder, file) = (try Temporary.folder().path, try TemporaryFile("publish: a.test=web"))
+        let authority = try CertificateAuthority(name: "test", days: 90)
+        let good = try TemporaryFile(authority.issue("a", hosts: "DNS:a.test", days: 60))
+        try FileManager.default.copyItem(atPath: good.path, toPath: folder + "/a.pem")
+        try write("nothing", to: folder + "/b.pem")
+        let node = try NodeProcess(
+            "n",
+            [
+                "--public-listen", "\(address),https://\(TestPort.address())",
+                "--public-cert", folder, "--config", file.path,
+            ]
+        )
+        _ = try #require(node.program.errors.wait(for: "b.pem has no certificate"))
+        try eventually { try node.ask("GET /status").body.contains("reload-failed") }
+        try write("publish: [a.test=web, b.test=web]", to: file.path)
+        try reload(node, expecting: "changed=publish", isPartial: true)
+        // Its site must not fall back to plain HTTP.
+        #expect(try visit("/", at: "b.test").status == 301)
     }
 
     @Test func `a reload changes the list and the limit, and a wrong one changes nothing`() throws {
@@ -187,7 +231,8 @@ import Testing
         _ = try #require(node.program.errors.wait(for: "a public TLS certificate expires soon"))
         #expect(try node.ask("GET /status").body.contains("certificate-expires"))
         try write("nothing", to: folder + "/b.pem")
-        try reload(node, expecting: "b.pem has no certificate")
+        try reload(node, expecting: "changed=public-cert", isPartial: true)
+        #expect(try isServed("www.shop.test"))
         try FileManager.default.removeItem(atPath: folder + "/b.pem")
         try reload(node, expecting: "no longer has a certificate for *.shop.test")
         #expect(try isServed("www.shop.test"))
@@ -209,6 +254,18 @@ import Testing
         try eventually("the path to fail") { try visit("/.ready").status == 503 }
         #expect(try visit("/readyz").body.hasPrefix("GET /readyz"))
         withExtendedLifetime(leave) { node.program.kill() }
+    }
+
+    @Test(arguments: [[], ["--shutdown-timeout", "1h"]])
+    func `a node that waits for a request is not ready, and still serves`(flags: [String]) throws {
+        let inner = try NodeProcess("inner", try application())
+        let node = try gateway(["--join", inner.address, "--publish", "shop.test=web"] + flags)
+        let open = try TestConnection(address, request: "GET /endless", host: "shop.test")
+        _ = try open.head()
+        node.program.send(signal: SIGTERM)
+        try eventually { try node.ask("GET /readyz").status == 503 }
+        #expect(try node.ask("GET /services/web/proxy/").status == 200)
+        withExtendedLifetime(open) { node.program.kill() }
     }
 
     @Test func `a node is not ready for visitors before it knows its cluster`() throws {

@@ -84,7 +84,8 @@ final class NodeFeatures: Sendable {
             streams: streams,
             monitor: monitor,
             counts: proxyCounts,
-            timeout: proxy?.responseTimeout ?? .seconds(65)
+            timeout: proxy?.responseTimeout ?? .seconds(65),
+            logger: logger
         )
         forwarder = Forwarder(beside: relay, services: localServices, logger: logger)
         sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)

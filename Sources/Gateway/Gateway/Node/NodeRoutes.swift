@@ -64,7 +64,7 @@ struct SelfRoute: Sendable {
             healthScore: report.healthScore,
             protocolVersions: VersionsBody(report.protocolVersions),
             delegateVersions: VersionsBody(report.delegateVersions),
-            ready: access.isReady,
+            ready: access.isReady && !server.isEnding,
             joined: readiness.hasJoined,
             leaving: report.isLeaving,
             permissions: permissions?.map(\.rawValue),
@@ -83,6 +83,7 @@ struct HealthRoute: Sendable {
     /// `nil` if the members come from no node.
     let access: NodeAccess?
     let feed: Feed
+    let server: ServerReference
 
     func add(to router: inout Router) {
         router.on(.get, "/healthz", for: .open, handle: health)
@@ -114,6 +115,7 @@ struct HealthRoute: Sendable {
     /// Why the node is not ready; `nil` when it is.
     private func unreadiness(_ trouble: JournalError?) -> String? {
         let readiness = roster.readiness
+        if readiness.isLeaving || server.isEnding { return "The node is leaving the cluster." }
         if roster.isReady {
             switch trouble {
             case nil: return nil
@@ -121,7 +123,6 @@ struct HealthRoute: Sendable {
             default: return "Messages cannot be stored; the node's log says why."
             }
         }
-        if readiness.isLeaving { return "The node is leaving the cluster." }
         if readiness.listedElsewhere != nil {
             return "Members still list the node's name at another address."
         }

@@ -11,8 +11,16 @@ package final class ServerReference: Sendable {
     }
 
     private let entries: Mutex<[Entry]> = Mutex([])
+    private let hasEndBegun: Atomic<Bool> = Atomic(false)
 
     package init() {}
+
+    package var isEnding: Bool { hasEndBegun.load(ordering: .relaxed) }
+
+    package func announceEnd() {
+        hasEndBegun.store(true, ordering: .relaxed)
+        for server in all { server.closeAfterResponses() }
+    }
 
     /// The first server is that of the API.
     package func add(_ server: Server) { entries.withLock { $0.append(Entry(server: server)) } }

@@ -11,6 +11,17 @@ import ServiceRouting
 
 /// Decides what follows from each event of a relayed request; `ProxyIngress` does it.
 struct IngressState {
+    /// The way of the response's content to the client.
+    enum Download {
+        /// At the client's pace.
+        case direct
+        /// The same, until the client turns out to be slow.
+        case watched
+        /// With the bytes that the client has taken since the measurement began.
+        case measured(Int)
+        case spooled(Spool)
+    }
+
     /// Asks the client for content only when there is room for this many bytes.
     private static let step = 64 * 1024
     /// How long a connection with another protocol may be silent.
@@ -52,7 +63,10 @@ struct IngressState {
     let responseKind: RelayReader.Kind
     var reader: RelayReader
     var flow = FlowCredit()
+    var download: Download = .direct
     var hasResponseBegun = false
+    /// Whether the member has sent all, so that the client needs only the spool.
+    var isMemberDone: Bool = false
     /// Whether the connection carries another protocol.
     var isUpgraded = false
     /// Whether the response is complete or has failed; later events are ignored.
@@ -92,6 +106,8 @@ struct IngressState {
             sender.close(with: RelayWriter.end(trailers))
             send()
         case .taken(let count):
+            if case .spooled(let spool) = download { return spool.want(count) }
+            if case .measured(let taken) = download { download = .measured(taken + count) }
             flow.sent(count)
             consume()
         case .overdue where isUpgraded:
@@ -115,8 +131,10 @@ struct IngressState {
 
     // MARK: Events of the member
 
+    private var awaitsMember: Bool { !isOver && !isMemberDone }
+
     mutating func receive(_ event: CallEvent) {
-        guard !isOver else { return }
+        guard awaitsMember else { return }
         switch event {
         case .reply(let status, let body, let isStreamed):
             guard status == .ok else {
@@ -145,8 +163,8 @@ struct IngressState {
     private mutating func receive(_ bytes: [UInt8], isLast: Bool) {
         do throws(RelayFault) {
             reader.receive(bytes)
-            while !isOver, let event = try reader.next() { receive(event) }
-            if isLast, !isOver { try reader.finish() }
+            while awaitsMember, let event = try reader.next() { receive(event) }
+            if isLast, awaitsMember { try reader.finish() }
         } catch {
             fail(.proxyBadAnswer(member), .uncertain)
             toMember.append(.cancel(.failed))
@@ -162,9 +180,13 @@ struct IngressState {
         case .response(let head): begin(head)
         case .content(let content):
             flow.forward(content.count)
-            record?.bytesOut += content.count
-            toClient.append(.write(content))
+            if case .spooled(let spool) = download { spool.add(content) } else { write(content) }
         case .end(let trailers):
+            if case .spooled(let spool) = download {
+                isMemberDone = true
+                failover?.end()
+                return spool.close(trailers: trailers)
+            }
             toClient.append(.end(trailers: trailers))
             end()
         case .refusal(let refusal):
@@ -187,6 +209,9 @@ struct IngressState {
         )
         let isStream: Bool = head.isStream
         if isStream { place?.becomeEndless() }
+        if !isStream, front.buffersBodies, head.fields["X-Accel-Buffering"] != "no" {
+            download = .watched
+        }
         record?.respond(attemptedAt: attempt?.start, isStream: isStream, monitor)
         self.head = nil
         failover?.responded(head.status)
@@ -198,6 +223,11 @@ struct IngressState {
         isUpgraded = true
         toClient.append(.upgrade(response, idle: Self.idleUpgrade))
         requestContent()
+    }
+
+    private mutating func write(_ content: ArraySlice<UInt8>) {
+        record?.bytesOut += content.count
+        toClient.append(.write(content))
     }
 
     /// Ends the call; the application has answered without the rest of the request.
@@ -226,6 +256,42 @@ struct IngressState {
         toClient.append(.respond(response))
     }
 
+    // MARK: Slow downloads
+
+    /// Returns true if content waits for the client, whose pace is measured until `endMeasuring`.
+    mutating func beginsMeasuring() -> Bool {
+        guard case .watched = download, flow.unsent > 0, hasRequestEnded else { return false }
+        download = .measured(0)
+        return true
+    }
+
+    mutating func endMeasuring(after time: Duration, makeSpool: () -> Spool) {
+        guard case .measured(let taken) = download else { return }
+        guard flow.unsent > 0, Spool.isSlow(taken, in: time) else { return download = .watched }
+        let spool: Spool = makeSpool()
+        download = .spooled(spool)
+        spool.want(2 * SpoolDisk.blockBytes - flow.unsent)
+        flow.sent(flow.unsent)
+        consume()
+    }
+
+    mutating func receive(spooled event: Spool.Event) {
+        guard !isOver else { return }
+        switch event {
+        case .room(let count):
+            flow.sent(count)
+            consume()
+        case .full: break
+        case .content(let content): write(content[...])
+        case .end(let trailers):
+            toClient.append(.end(trailers: trailers))
+            end()
+        case .failed:
+            fail(.server(.overloaded), .final)
+            toMember.append(.cancel(.failed))
+        }
+    }
+
     // MARK: Failover
 
     /// Leaves an instance that hangs, if the request may be repeated or has not been sent.
@@ -248,7 +314,7 @@ struct IngressState {
             return true
         }
         failover?.end()
-        (failover, place) = (nil, nil)
+        (failover, place, download) = (nil, nil, .direct)
         if let record = record.take() { context.monitor.note(record) }
         return false
     }
@@ -282,7 +348,7 @@ struct IngressState {
     }
 
     private mutating func consume() {
-        guard exchange != nil, !isOver, let count = flow.consumable() else { return }
+        guard exchange != nil, awaitsMember, let count = flow.consumable() else { return }
         toMember.append(.consume(count))
     }
 }

@@ -19,6 +19,9 @@ final class ProxyIngress: Sendable {
     /// Bytes that a call or a reply itself may carry (docs/internals/lane-protocol.md §8).
     static let callBytes = 64 * 1024 - 512
 
+    /// How long the pace of a visitor's download is measured.
+    private static let paceTime: Duration = .milliseconds(250)
+
     /// What all requests of a node share.
     final class Context: Sendable {
         typealias Caller = @Sendable (CallOrder, @escaping CallListener) -> CallHandle
@@ -26,14 +29,17 @@ final class ProxyIngress: Sendable {
         let counts: ProxyCounts
         let monitor: RequestMonitor
         let routes: LaneRoutes
+        let disk: SpoolDisk?
         let call: Caller
 
         init(
             counts: ProxyCounts,
             monitor: RequestMonitor,
             routes: LaneRoutes,
+            disk: SpoolDisk? = nil,
             call: @escaping Caller
         ) {
+            self.disk = disk
             (self.counts, self.monitor, self.routes, self.call) = (counts, monitor, routes, call)
         }
     }
@@ -139,12 +145,26 @@ final class ProxyIngress: Sendable {
             client.perform(state.toClient)
             for action in state.toMember { state.exchange?.perform(action) }
             (state.toClient, state.toMember) = ([], [])
+            if state.beginsMeasuring() { measureDownload() }
             guard isRepeated else { return nil }
             state.beginNextRound()
             return state.head
         }
         // Without the lock, because a node that has stopped ends the call at once.
         if let head { start(head) }
+    }
+
+    private func measureDownload() {
+        guard let disk = context.disk, disk.share > 0 else { return }
+        disk.perform(after: Self.paceTime) { [weak self] in
+            self?.change { state in
+                state.endMeasuring(after: Self.paceTime) {
+                    Spool(on: disk) { [weak self] event in
+                        self?.change { $0.receive(spooled: event) }
+                    }
+                }
+            }
+        }
     }
 }
 
@@ -156,7 +176,7 @@ struct FlowCredit: Sendable {
     /// Bytes for which the sender has got new credit.
     private var consumed = 0
     /// Bytes of content that were forwarded and are not sent yet.
-    private var unsent = 0
+    private(set) var unsent = 0
 
     private static let step = 16 * 1024
 

@@ -5,6 +5,7 @@ package import GatewayCluster
 import GatewayRequests
 import HTTP1
 import HTTPServer
+package import Logging
 import Memberlist
 import ServiceRouting
 
@@ -12,8 +13,8 @@ import ServiceRouting
 protocol RelayFront: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String? { get }
-    /// Whether clients may be slow, so that a request waits here for its body.
-    var collectsUploads: Bool { get }
+    /// Whether clients may be slow, so that bodies wait here and not at the application.
+    var buffersBodies: Bool { get }
 
     /// The head for the application; throws if the request must not be relayed.
     func head(of request: Request) throws(Problem) -> RelayedRequest
@@ -26,7 +27,7 @@ protocol RelayFront: Sendable {
 
 extension RelayFront {
     var forwardedClient: String? { nil }
-    var collectsUploads: Bool { false }
+    var buffersBodies: Bool { false }
 }
 
 /// Begins the requests of all listeners to applications.
@@ -39,11 +40,11 @@ package final class RequestRelay: Sendable {
 
     /// A request that is accepted, and has no instance yet.
     private struct Order: Sendable {
-        let head: RelayedRequest
+        var head: RelayedRequest
         let key: String?
         let destination: Destination
         let front: any RelayFront
-        let client: StreamedExchange
+        var client: StreamedExchange
         let record: RequestRecord
     }
 
@@ -51,9 +52,10 @@ package final class RequestRelay: Sendable {
     let traffic: ServiceTraffic
     let streams: StreamLimit
     let context: ProxyIngress.Context
+    let disk: SpoolDisk
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
-    private let uploads: HeldUpload.Budget = HeldUpload.Budget()
+    private let uploads: HeldUpload.Budget
 
     package init(
         access: NodeAccess,
@@ -61,14 +63,18 @@ package final class RequestRelay: Sendable {
         streams: StreamLimit,
         monitor: RequestMonitor,
         counts: ProxyCounts,
-        timeout: Duration
+        timeout: Duration,
+        logger: Logger
     ) {
         (self.access, self.traffic, self.streams) = (access, traffic, streams)
         self.timeout = timeout
+        disk = SpoolDisk(logger: logger)
+        uploads = HeldUpload.Budget(disk: disk)
         context = ProxyIngress.Context(
             counts: counts,
             monitor: monitor,
             routes: access.node.routes,
+            disk: disk,
             call: access.node.call
         )
     }
@@ -87,10 +93,7 @@ package final class RequestRelay: Sendable {
         do throws(Problem) {
             var head: RelayedRequest = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-            let collects: Bool =
-                if case .known(1...HeldUpload.limit) = head.length { front.collectsUploads } else {
-                    false
-                }
+            let collects: Bool = front.buffersBodies && uploads.collects(head)
             if collects { head.expectsContinue = false }
             let order: Order = Order(
                 head: head,
@@ -101,7 +104,11 @@ package final class RequestRelay: Sendable {
                 record: record
             )
             if collects {
-                let upload: HeldUpload = HeldUpload(from: client, within: uploads) {
+                let upload: HeldUpload = HeldUpload(
+                    from: client,
+                    isChunked: head.length == .chunked,
+                    within: uploads
+                ) {
                     self.begin(order, after: $0)
                 }
                 return .open(timeout: timeout) { upload.receive($0) }
@@ -143,14 +150,18 @@ package final class RequestRelay: Sendable {
         case .abandoned(let bytes):
             (record.error, record.bytesIn) = (RequestRecord.clientLeft, bytes)
             noteFailure(record)
-        case .collected(let content, let wanted):
+        case .collected(let upload):
+            var order: Order = order
+            order.client = upload.client
+            // Django takes a body in chunks for an empty one.
+            if let length = upload.length { order.head.length = .known(length) }
             do throws(Problem) {
                 let ingress: ProxyIngress = try begin(order)
-                ingress.receive(collected: content, wanted: wanted)
+                ingress.receive(collected: upload.content, wanted: upload.wanted)
                 return { ingress.receive($0) }
             } catch {
                 let response: Response = order.front.response(for: error)
-                record.bytesIn = content.count
+                record.bytesIn = upload.length ?? upload.content.count
                 _ = refuse(record, error, with: response)
                 order.client.perform(.respond(response))
             }

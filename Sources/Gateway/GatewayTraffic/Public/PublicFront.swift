@@ -96,7 +96,7 @@ struct PublicFront: RelayFront {
                 .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
     }
 
-    var collectsUploads: Bool { true }
+    var buffersBodies: Bool { true }
 
     /// A visitor cannot choose the instance.
     func key(of request: Request) -> String? { nil }

@@ -41,6 +41,7 @@ package final class PublicRoute: Sendable {
         let next: Rules = Rules(settings)
         rules.withLock { $0 = next }
         visitors.adopt(settings)
+        if !settings.listeners.isEmpty { relay.disk.set(limit: settings.bufferBytes) }
     }
 
     /// How long `withdraw` takes at most.
@@ -88,7 +89,7 @@ package final class PublicRoute: Sendable {
         case .ambiguous: return answer(request, front, .bare(.badRequest), error: "bad-request")
         case .service(let service):
             if let redirect, !front.isSecure, !isChallenge, let host = found?.host,
-                rules.settings.certificates.cover(host)
+                rules.settings.certificates.cover(host) || rules.settings.mayLackCertificates
             {
                 return answer(request, front, redirect.response(to: request, at: host), error: nil)
             }

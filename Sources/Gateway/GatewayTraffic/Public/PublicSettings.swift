@@ -20,6 +20,8 @@ package struct PublicSettings: Sendable {
     package var listeners: [Listener] = []
     package var publications: [Publication] = []
     package var certificates: HostCertificates = HostCertificates()
+    /// Whether a file was unusable, so that a host without a certificate may be meant to have one.
+    package var mayLackCertificates: Bool = false
     /// Chooses among `certificates`; `nil` if no listener speaks TLS.
     package var identity: ServerIdentity?
     /// The directory below which an ACME client writes its challenges.
@@ -37,6 +39,8 @@ package struct PublicSettings: Sendable {
     package var connectionsPerAddress: Int = 1_000
     /// Longer than the 60 s of most balancers, whose request would otherwise meet the close.
     package var idleTimeout: Duration = .seconds(75)
+    /// Bytes on disk for the uploads and downloads of slow visitors.
+    package var bufferBytes: Int = 4 << 30
 
     package init() {}
 

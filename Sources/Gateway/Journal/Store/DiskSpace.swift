@@ -3,18 +3,18 @@
 import Glibc
 
 /// The room on the disk of a file.
-struct DiskSpace {
+package struct DiskSpace {
     /// Stands for the size of a disk that reports none.
     private static let unknown: Int = .max / 2
 
     /// Bytes that this process may still write.
-    let free: Int
+    package let free: Int
     /// Free bytes that new messages leave, because leases and acknowledgements are writes too.
     ///
     /// Without them no consumer could shrink a backlog that has filled the disk.
     let reserve: Int
 
-    init(at path: String) {
+    package init(at path: String) {
         var status = statvfs()
         guard statvfs(path, &status) == 0, status.f_blocks > 0 else {
             (free, reserve) = (Self.unknown, 0)

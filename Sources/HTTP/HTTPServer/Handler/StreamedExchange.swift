@@ -45,7 +45,7 @@ package struct StreamedExchange: Sendable {
         }
     }
 
-    /// Passes all actions to `handle`, for tests.
+    /// Passes all actions to `handle`.
     package init(_ handle: @escaping @Sendable ([Action]) -> Void) { self.handle = handle }
 
     package func perform(_ action: Action) { handle([action]) }

@@ -58,19 +58,17 @@ struct Configuration: Sendable {
     private var givenShutdownTimeout: Duration?
     /// How long requests to applications may take that are open at SIGTERM.
     var shutdownTimeout: Duration {
-        get {
-            let servesSites: Bool = !publicListeners.isEmpty || !services.networks.isEmpty
-            return givenShutdownTimeout ?? (servesSites ? .seconds(30) : streamTimeout)
-        }
+        get { givenShutdownTimeout ?? (servesSites ? .seconds(30) : streamTimeout) }
         set { givenShutdownTimeout = newValue }
     }
+    var servesSites: Bool { !publicListeners.isEmpty || !services.networks.isEmpty }
     /// The same for calls and streams.
     var streamTimeout: Duration { givenShutdownTimeout ?? .seconds(5) }
 
     /// What visitors get; `preparePublic()` adds the listeners and the certificates.
     var published: PublicSettings = PublicSettings()
     var publicListeners: [PublicListenAddress] = []
-    var publicFiles: [ServerFiles] = []
+    var publicCertificates: [PublicCertificates.Entry] = []
 
     /// `nil` for a node that answers no DNS queries.
     var dnsAddress: AddressText?

@@ -21,7 +21,7 @@ enum HTTPSettings: SettingGroup {
                 "File of API tokens, one per line. Requests must present one, except for "
                     + "/healthz and /readyz. To "
                     + "limit a token, list its permissions or services after it: TOKEN read,send "
-                    + "or TOKEN service=api,shop. Lines "
+                    + "or TOKEN service=api,shop or TOKEN deploy=shop. Lines "
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),
@@ -259,7 +259,7 @@ enum JournalSettings: SettingGroup {
         Setting("data-dir", \.dataDirectory, .optional(.line("path", limitBytes: 4_000)))
             .help(
                 "Directory for what survives a restart: received messages and their "
-                    + "consumers, durable messages, idempotency keys, known members."
+                    + "consumers, durable messages, idempotency keys, known members, instances."
             ),
         Setting(
             "reader-timeout",

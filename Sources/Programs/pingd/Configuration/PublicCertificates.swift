@@ -7,6 +7,13 @@ import Terminal
 
 /// Finds the certificates and keys that `--public-cert` names.
 enum PublicCertificates {
+    struct Entry: Equatable, Sendable {
+        let path: String
+        var files: ServerFiles?
+        /// Why what is at `path` cannot be used.
+        var problem: String?
+    }
+
     /// The names in a directory of certbot, and in a secret of Kubernetes.
     private static let pairs: [(certificate: String, key: String)] = [
         ("fullchain.pem", "privkey.pem"), ("tls.crt", "tls.key"),
@@ -14,19 +21,32 @@ enum PublicCertificates {
     /// Most entries of a directory.
     private static let limit: Int = 10_000
 
-    static func read(_ paths: [String]) throws(SettingError) -> [ServerFiles] {
-        var found: [ServerFiles] = []
+    /// In a directory of several, one site's broken files do not take the other sites down.
+    static func read(_ paths: [String]) throws(SettingError) -> [Entry] {
+        var found: [Entry] = []
         for path in paths {
-            if let one = try certificate(at: path) {
-                found.append(one)
+            if let files = try certificate(at: path) {
+                found.append(Entry(path: path, files: files))
                 continue
             }
-            for entry in try entries(of: path)
-            where isDirectory(entry) || entry.hasSuffix(".pem") || entry.hasSuffix(".crt") {
-                if let one = try certificate(at: entry) { found.append(one) }
-            }
+            found += try entries(of: path)
+                .filter { isDirectory($0) || $0.hasSuffix(".pem") || $0.hasSuffix(".crt") }
+                .compactMap(entry(at:))
+        }
+        if let problem = found.first?.problem, found.allSatisfy({ $0.files == nil }) {
+            throw SettingError(problem, ofTarget: true)
         }
         return found
+    }
+
+    private static func entry(at path: String) -> Entry? {
+        do {
+            guard let files = try certificate(at: path) else { return nil }
+            _ = try ServerIdentity(files, at: nil)
+            return Entry(path: path, files: files)
+        } catch {
+            return Entry(path: path, problem: (error as? SettingError)?.sentence ?? "\(error)")
+        }
     }
 
     /// `nil` for a directory without a pair of its own.

@@ -23,7 +23,8 @@ enum PublicSettingGroup: SettingGroup {
                 "Lead a host, or a path of it, to a service: example.com=web, "
                     + "example.com/api=api or *.example.com=web; repeatable."
             ),
-        Setting("public-cert", \.publicFiles, .list("path", PublicCertificates.read)).reloadable
+        Setting("public-cert", \.publicCertificates, .list("path", PublicCertificates.read))
+            .reloadable
             .help(
                 "A PEM file with a certificate and its key, a directory with fullchain.pem and "
                     + "privkey.pem, or a directory of those; repeatable. HTTP is redirected to "
@@ -67,6 +68,11 @@ enum PublicSettingGroup: SettingGroup {
         Setting("public-idle-timeout", \.published.idleTimeout, .time(HTTPLimitSettings.times))
             .reloadable
             .help("How long a visitor's connection stays open without a request. (default: 75s)"),
+        Setting("public-buffer", \.published.bufferBytes, .size(0...1 << 40)).reloadable
+            .help(
+                "Room in TMPDIR or /var/tmp for slow uploads and downloads, so that they occupy "
+                    + "no worker of the application. 0: stream them. (default: 4GiB)"
+            ),
     ]
 
     private static let listeners: SettingKind<[PublicListenAddress]> = SettingKind(
@@ -175,6 +181,10 @@ extension HTTPAddress {
 }
 
 extension Configuration {
+    var publicFiles: [ServerFiles] { publicCertificates.compactMap(\.files) }
+    /// Why entries of a directory of certificates were skipped, a sentence each.
+    var certificateProblems: [String] { publicCertificates.compactMap(\.problem) }
+
     /// The published hosts that no certificate names.
     var hostsWithoutCertificate: [String] {
         Set(published.publications.map(\.host)).filter { !published.certificates.cover($0) }
@@ -192,6 +202,7 @@ extension Configuration {
             .init($0.address.listen, isSecure: $0.isSecure)
         }
         guard publicListeners.contains(where: \.isSecure) else { return }
+        published.mayLackCertificates = publicFiles.count < publicCertificates.count
         do throws(CertificateError) {
             // An expired certificate must not prevent the start, because its renewal needs port 80.
             published.certificates = HostCertificates(
@@ -203,6 +214,16 @@ extension Configuration {
         } catch {
             throw failure(of: "public-cert", error.description, ofTarget: true)
         }
+    }
+
+    /// Lets the former certificates serve on in place of files that have become unusable.
+    mutating func keepCertificates(of former: Configuration) throws(StartFailure) {
+        guard published.mayLackCertificates else { return }
+        for (index, entry) in publicCertificates.enumerated() where entry.files == nil {
+            publicCertificates[index].files =
+                former.publicCertificates.first { $0.path == entry.path }?.files
+        }
+        try preparePublic()
     }
 
     private func checkPublicListeners() throws(StartFailure) {

@@ -58,6 +58,9 @@ enum StartCheck {
             let error = SettingError.unwritableFile(path: path, errno: code)
             throw .configuration("\(error.sentence) (--keyring)")
         }
+        if let problem = configuration.certificateProblems.first {
+            throw .configuration("\(problem) (--public-cert)")
+        }
         try AccessLogFile.check(configuration.accessLog)
         return remarks
     }

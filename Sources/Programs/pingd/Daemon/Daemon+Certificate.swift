@@ -6,10 +6,21 @@ import Logging
 import Reactor
 import TLS
 
-/// Warns in the log of a certificate that expires.
+/// Warns in the log of a certificate that expires or is unusable.
 extension Daemon {
     /// How often the certificate is looked at; some are valid for less than a day.
     private static let certificateInterval: Duration = .seconds(600)
+
+    /// Logs the public certificates that were skipped; returns whether there is none.
+    func reportCertificates(of configuration: Configuration) -> Bool {
+        for problem in configuration.certificateProblems {
+            logger.warning(
+                "a public TLS certificate is unusable",
+                metadata: ["reason": "\(problem)"]
+            )
+        }
+        return configuration.certificateProblems.isEmpty
+    }
 
     /// Warns once a day of a certificate whose renewal is overdue.
     func watchCertificate(of gateway: Gateway) -> Task<Void, Never> {

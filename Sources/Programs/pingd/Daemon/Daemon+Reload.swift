@@ -45,9 +45,10 @@ extension Daemon {
         _ node: Node,
         _ gateway: Gateway
     ) async -> Bool {
-        let next: Configuration
+        var next: Configuration
         do {
             next = try reading.result.get()
+            try next.keepCertificates(of: current)
             try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
             let forwards: Forwarder.Plan = try next.prepareForwards(at: gateway)
@@ -62,7 +63,7 @@ extension Daemon {
         await gateway.turned()
         // The node can refuse its keys and tags.
         var refused: Set<Setting.ReloadStep> = [.keys, .tags]
-        let keys = await gateway.betweenKeyChanges { [current] in
+        let keys = await gateway.betweenKeyChanges { [current, next] in
             await reloadKeys(next, insteadOf: current, readAfter: reading.keyringSaves, node)
         }
         current.keyring = keys.formerKeyring
@@ -78,7 +79,8 @@ extension Daemon {
         let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }
         logReload(of: applied, wanted: next, current: current, gateway)
-        return keys.isAdopted != false && hasTags != false && hasServices
+        return reportCertificates(of: next) && keys.isAdopted != false && hasTags != false
+            && hasServices
     }
 
     /// Logs what a reload has changed and what needs a restart, and applies the log level.

@@ -58,12 +58,7 @@ struct Daemon: Sendable {
             let (node, gateway) = try await start(journal)
             var current: Configuration = configuration
             let exitStatus = await attend(node, gateway, &current)
-            await stop(
-                node,
-                gateway,
-                grace: current.shutdownTimeout,
-                forStreams: current.streamTimeout
-            )
+            await stop(node, gateway, as: current)
             return .success(exitStatus)
         } catch {
             return .failure(error)
@@ -137,6 +132,7 @@ struct Daemon: Sendable {
         do { gateway = try Gateway.start(core, publishing: configuration.published) } catch {
             throw StartFailure(error)
         }
+        gateway.note(isReloaded: reportCertificates(of: configuration))
         gateway.forwarder?.adopt(try configuration.prepareForwards(at: gateway))
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
             return gateway
@@ -272,9 +268,8 @@ struct Daemon: Sendable {
     /// Dismisses the visitors, drains the services, finishes the calls, leaves, and closes the API.
     ///
     /// Members of the first release cut calls off when they hear that this node has left.
-    private func stop(_ node: Node, _ gateway: Gateway, grace: Duration, forStreams short: Duration)
-        async
-    {
+    private func stop(_ node: Node, _ gateway: Gateway, as settings: Configuration) async {
+        let grace: Duration = settings.shutdownTimeout
         supervisor.stopping("leaving the cluster")
         supervisor.extendTimeout(by: gateway.visitorDelay + grace + Self.leaveTimeout * 3)
         await gateway.dismissVisitors(grace: grace)
@@ -282,8 +277,8 @@ struct Daemon: Sendable {
         gateway.announceEnd()
         await gateway.finishUploads(until: start + grace)
         await gateway.drainServices()
-        if grace > short { await gateway.finishRequests(until: start + grace) }
-        let end: ContinuousClock.Instant = min(start + grace, .now + short)
+        if settings.servesSites { await gateway.finishRequests(until: start + grace) }
+        let end: ContinuousClock.Instant = min(start + grace, .now + settings.streamTimeout)
         await gateway.finishEvents()
         await node.finishCalls(within: max(.zero, end - .now))
         if .now >= end, case let open = gateway.openRequests, open > 0 {

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import HTTP1
+import Synchronization
+
+/// Passes one body from its writer to its reader, and keeps on disk what the reader is behind.
+///
+/// Servers like gunicorn give each request a worker, which one slow visitor would keep from all
+/// others. Without room on the disk, the writer goes on at the reader's pace.
+final class Spool: Sendable {
+    enum Event: Equatable, Sendable {
+        /// The writer may add this many more bytes.
+        case room(Int)
+        /// The writer gets no more room until the reader takes something.
+        case full
+        case content([UInt8])
+        case end(trailers: HeaderFields)
+        /// The disk has lost a part of the body.
+        case failed
+    }
+
+    private struct State: Sendable {
+        /// The older part of what waits.
+        var blocks: Deque<Int> = []
+        /// The newer part.
+        var memory: ArraySlice<UInt8> = []
+        /// Added bytes for which the writer has got no new room.
+        var owed: Int = 0
+        var wanted: Int = 0
+        var trailers: HeaderFields?
+        var isOver: Bool = false
+    }
+
+    /// Bytes in a second; a disk would not free the application sooner than such a client does.
+    private static let fastRate: Double = 50e6
+
+    private let disk: SpoolDisk
+    private let listener: @Sendable (Event) -> Void
+    private let state: Mutex<State> = Mutex(State())
+
+    /// `listener` runs on the disk's thread, never within a call of this object.
+    init(on disk: SpoolDisk, listener: @escaping @Sendable (Event) -> Void) {
+        (self.disk, self.listener) = (disk, listener)
+    }
+
+    deinit {
+        let blocks: [Int] = state.withLock { Array($0.blocks) }
+        disk.perform { [disk] in disk.release(blocks) }
+    }
+
+    /// Whether a client that has moved `bytes` in `time` is worth a spool.
+    static func isSlow(_ bytes: Int, in time: Duration) -> Bool {
+        Double(bytes) < fastRate * (time / .seconds(1))
+    }
+
+    func add(_ bytes: ArraySlice<UInt8>) {
+        change { state in
+            if state.memory.isEmpty { state.memory = bytes } else { state.memory += bytes }
+            state.owed += bytes.count
+        }
+    }
+
+    func close(trailers: HeaderFields) { change { $0.trailers = trailers } }
+
+    /// Asks for this many more bytes; the reader may get up to a block beyond that.
+    func want(_ count: Int) { change { $0.wanted += count } }
+
+    private func change(_ body: @escaping @Sendable (inout State) -> Void) {
+        disk.perform { [self] in
+            let events: [Event] = state.withLock { state in
+                guard !state.isOver else { return [] }
+                body(&state)
+                // In this order, a spool on a full disk gets the blocks that it has just freed.
+                return deliver(&state) + store(&state)
+            }
+            for event in events { listener(event) }
+        }
+    }
+
+    private func deliver(_ state: inout State) -> [Event] {
+        var events: [Event] = []
+        while state.wanted > 0, !state.blocks.isEmpty || !state.memory.isEmpty {
+            guard let piece = nextPiece(&state) else {
+                state.isOver = true
+                return [.failed]
+            }
+            state.wanted -= piece.count
+            events.append(.content(piece))
+        }
+        if let trailers = state.trailers, state.blocks.isEmpty, state.memory.isEmpty {
+            state.isOver = true
+            events.append(.end(trailers: trailers))
+        }
+        return events
+    }
+
+    private func nextPiece(_ state: inout State) -> [UInt8]? {
+        if let block = state.blocks.popFirst() { return disk.take(block) }
+        defer { state.memory = state.memory.dropFirst(SpoolDisk.blockBytes) }
+        return Array(state.memory.prefix(SpoolDisk.blockBytes))
+    }
+
+    private func store(_ state: inout State) -> [Event] {
+        guard !state.isOver else { return [] }
+        let size: Int = SpoolDisk.blockBytes
+        while state.memory.count >= size, state.blocks.count < disk.share / size,
+            let block = disk.store(state.memory.prefix(size))
+        {
+            state.blocks.append(block)
+            state.memory = state.memory.dropFirst(size)
+        }
+        // A short rest must not hold the memory of all that came with it.
+        if state.memory.startIndex > state.memory.count { state.memory = Array(state.memory)[...] }
+        let excess: Int = max(0, state.memory.count - size)
+        let room: Int = exchange(&state.owed, with: excess) - excess
+        return (room > 0 ? [.room(room)] : []) + (excess > 0 ? [.full] : [])
+    }
+}

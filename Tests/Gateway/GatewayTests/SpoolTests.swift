@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Foundation
+import HTTP1
+import Logging
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import GatewayTraffic
+
+@Suite(.scoped) struct SpoolTests {
+    private static let block: Int = SpoolDisk.blockBytes
+
+    /// A writer that keeps to its room, and a reader.
+    private final class Transfer: Sendable {
+        let seen = Mutex((room: block, content: Data(), hasEnded: false))
+
+        func spool(on disk: SpoolDisk) -> Spool {
+            Spool(on: disk) { [self] event in
+                seen.withLock { seen in
+                    switch event {
+                    case .room(let count): seen.room += count
+                    case .content(let bytes): seen.content.append(contentsOf: bytes)
+                    case .end: seen.hasEnded = true
+                    case .full, .failed: break
+                    }
+                }
+            }
+        }
+
+        func takeRoom(upTo limit: Int) -> Int {
+            seen.withLock { seen in
+                let count: Int = min(limit, seen.room)
+                seen.room -= count
+                return count
+            }
+        }
+    }
+
+    private func disk(blocks: Int, below name: String = "") throws -> SpoolDisk {
+        let logger = Logger(label: "") { _ in SwiftLogNoOpLogHandler() }
+        let disk = SpoolDisk(in: try Temporary.folder().path + name, logger: logger)
+        disk.set(limit: blocks * Self.block)
+        return disk
+    }
+
+    private func settle(_ disk: SpoolDisk) async {
+        await withCheckedContinuation { done in disk.perform { done.resume() } }
+    }
+
+    @Test(arguments: [(1, ""), (4, ""), (1_000, ""), (1_000, "/missing")])
+    func `bodies that share a disk arrive whole and unmixed`(blocks: Int, folder: String)
+        async throws
+    {
+        let disk = try disk(blocks: blocks, below: folder)
+        var random = SplitMix64(seed: UInt64(blocks))
+        let transfers: [Transfer] = [Transfer(), Transfer(), Transfer()]
+        let spools: [Spool] = transfers.map { $0.spool(on: disk) }
+        var sent: [Data] = [Data(), Data(), Data()]
+        for step in 0..<600 {
+            let index = Int.random(in: 0..<3, using: &random)
+            let size = Int.random(in: 1...100_000, using: &random)
+            if Int.random(in: 0..<600, using: &random) < step {
+                spools[index].want(size)
+            } else {
+                let count: Int = transfers[index].takeRoom(upTo: size)
+                let piece = [UInt8](repeating: UInt8(step % 256), count: count)
+                spools[index].add(piece[...])
+                sent[index].append(contentsOf: piece)
+            }
+            await settle(disk)
+            #expect(disk.fileBytes <= blocks * Self.block)
+        }
+        for (index, spool) in spools.enumerated() {
+            spool.close(trailers: [:])
+            spool.want(1 << 30)
+            await settle(disk)
+            let seen = transfers[index].seen.withLock { $0 }
+            #expect(seen.content == sent[index] && seen.hasEnded && sent[index].count > 1 << 20)
+        }
+        #expect(disk.fileBytes == 0)
+    }
+
+    @Test func `at its share a writer keeps the reader's pace, and an end frees the disk`()
+        async throws
+    {
+        let (disk, transfer) = (try disk(blocks: 8), Transfer())
+        var spool: Spool? = transfer.spool(on: disk)
+        for _ in 0..<10 {
+            spool?.add(ArraySlice(repeating: 1, count: transfer.takeRoom(upTo: .max)))
+            await settle(disk)
+        }
+        #expect(disk.fileBytes == 4 * Self.block && transfer.takeRoom(upTo: .max) == 0)
+        spool?.want(1)
+        await settle(disk)
+        #expect(transfer.takeRoom(upTo: .max) == Self.block)
+        spool = nil
+        await settle(disk)
+        #expect(disk.fileBytes == 0)
+    }
+}
