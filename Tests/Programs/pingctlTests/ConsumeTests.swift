@@ -235,6 +235,7 @@ import Testing
             _ = try node.ask(["consumers", "next", "m", "--limit", "2"] + flags)
         }
         #expect(try node.ask(["consume", "other", "--dead", "--", "cat"]).output == "")
+        #expect(try node.ask(["consume", "m", "--dead", "--topic", "t", "--", "cat"]).output == "")
         let first = try node.ask(["consume", "m", "--dead", "--", "grep", "good"])
         #expect((first.status, first.output) == (2, "good\n"))
         #expect(try node.ask(["consume", "m", "--dead", "--", "cat"]).output == "bad")

@@ -58,7 +58,8 @@ struct ConsumeCommand: TableCommand {
     @Flag(
         help: ArgumentHelp(
             "Run the command once for each dead letter of the consumer instead, and delete those "
-                + "that succeed. Needs the permission operate."
+                + "that succeed; with --topic, only for those topics. Needs the permission "
+                + "operate. Two such runs at once would process a letter twice."
         )
     )
     var dead: Bool = false

@@ -62,10 +62,14 @@ struct ConsumeLoop {
             let page = try client.ask("/messages/dead" + query.text, for: DeadLettersBody.self)
             guard let letter = page.body.letters.first else { break }
             last = letter.number
+            let topics: [String] = options.consumer.topic
+            guard topics.isEmpty || topics.contains(letter.message.topic ?? "") else { continue }
             guard try process(letter.message, attempt: letter.attempts + 1) else { continue }
             try client.delete("/messages/dead/\(last)")
         }
-        if last == 0 { session.console.complain("\(options.consumer.name) has no dead letters") }
+        if finished + failed == 0 {
+            session.console.complain("no such dead letter of \(options.consumer.name)")
+        }
         return status
     }
 
