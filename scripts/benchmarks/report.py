@@ -165,6 +165,8 @@ ROWS = [
         ratio_at_most=1.3),
     *(Row(f"1 GiB {way}, {title}", "traffic", f"{kind}-{way}", "ms", "haproxy", ratio_at_most=1.1)
       for kind, title in [("http", "by HTTP"), ("tcp", "by --forward")] for way in ["down", "up"]),
+    Row("1 GiB up, by HTTP with --public-buffer 0", "traffic", "streamed-up", "ms", "haproxy",
+        "http-up", ratio_at_most=1.1),
     Row("a small request beside eight downloads, p50", "traffic", "beside-p50", "ms", "haproxy",
         ratio_at_most=1),
     *(row for kind, title in STREAMS.items() for row in [

@@ -154,8 +154,9 @@ measure_traffic() {
     end_all_nodes
     is_pingd "$1" || return 0
     run_hops "$1" --access-log "$scratch/access.log"
-    run_twin "$1"
+    run_twin "$1" --public-buffer 0
     load_both logged- unlogged-
+    at_twin time_visit streamed-up chat "$public_offset" /large --upload-file "$application/large"
     end_all_nodes
     rm "$scratch/access.log"
 }

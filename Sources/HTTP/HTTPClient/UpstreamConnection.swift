@@ -362,6 +362,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             guard connectDeadline > now else { return giveUpConnecting(.connectTimeout) }
             return arm()
         }
+        // An application that reads slowly makes room long before epoll reports it.
+        flush()
         machine.advance(to: now)
         endTurn()
     }

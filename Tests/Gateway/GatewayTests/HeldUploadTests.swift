@@ -15,7 +15,7 @@ import Testing
         var events: [StreamedEvent] { heard.withLock { $0 } }
 
         func upload(within budget: HeldUpload.Budget) -> HeldUpload {
-            HeldUpload(from: StreamedExchange { _ in }, isChunked: true, within: budget) {
+            HeldUpload(from: StreamedExchange { _ in }, within: budget) {
                 outcome in
                 guard case .collected(let upload) = outcome else { return nil }
                 self.heard.withLock { $0.append(.content(upload.content)) }

@@ -104,11 +104,7 @@ package final class RequestRelay: Sendable {
                 record: record
             )
             if collects {
-                let upload: HeldUpload = HeldUpload(
-                    from: client,
-                    isChunked: head.length == .chunked,
-                    within: uploads
-                ) {
+                let upload: HeldUpload = HeldUpload(from: client, within: uploads) {
                     self.begin(order, after: $0)
                 }
                 return .open(timeout: timeout) { upload.receive($0) }

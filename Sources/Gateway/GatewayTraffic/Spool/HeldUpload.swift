@@ -67,19 +67,16 @@ final class HeldUpload: Sendable {
     private static let step: Int = 64 << 10
 
     private let client: StreamedExchange
-    private let isChunked: Bool
     private let budget: Budget
-    private let start: ContinuousClock.Instant = .now
     private let state: Mutex<State>
 
     /// `whenOver` runs once, and returns the listener for the client's further events.
     init(
         from client: StreamedExchange,
-        isChunked: Bool,
         within budget: Budget,
         whenOver: @escaping @Sendable (Outcome) -> Listener?
     ) {
-        (self.client, self.isChunked, self.budget) = (client, isChunked, budget)
+        (self.client, self.budget) = (client, budget)
         state = Mutex(State(whenOver: whenOver))
         budget.collecting.add(1, ordering: .relaxed)
         client.perform(.want(Self.step))
@@ -115,13 +112,11 @@ final class HeldUpload: Sendable {
         client.perform(.want(bytes.count))
         let isShort: Bool = budget.free.subtract(bytes.count, ordering: .relaxed).newValue < 0
         guard isShort || state.received > Self.memoryLimit else { return }
-        guard budget.disk.share > 0,
-            isShort || isChunked || Spool.isSlow(state.received, in: .now - start)
-        else {
-            return handOver(length: nil, &state)
-        }
+        guard budget.disk.share > 0 else { return handOver(length: nil, &state) }
         state.spool = Spool(on: budget.disk) { [weak self] in self?.receive(spooled: $0) }
         state.spool?.add(exchange(&state.content, with: [])[...])
+        // The disk takes one piece while the next ones arrive.
+        if !isShort { client.perform(.want(ProxyIngress.window)) }
     }
 
     private func receive(spooled event: Spool.Event) {

@@ -26,6 +26,10 @@ extension Session {
         timer = nil
         guard !isClosed else { return }
         connection.borrow(from: &server.buffers)
+        // Linux reports room only when a third of the socket's buffer is free, and a slow reader
+        // may need minutes for that. A write takes any room.
+        if connection.unsentCount > 0 { pump(.wait) }
+        guard !isClosed else { return }
         pump(connection.advance(to: now))
         if !isClosed, let pending, pending.isOverdue(at: now) {
             switch pending.kind {
