@@ -4,6 +4,7 @@ package import GatewayAPI
 package import HTTP1
 package import HTTPServer
 import JSONText
+import TextForms
 
 /// Why a request failed: everything that its client gets.
 ///
@@ -152,8 +153,9 @@ extension Problem {
     }
 
     static func misdirected(host: String) -> Problem {
+        let name: String = HostPort(authority: host).host
         let detail =
-            "This node does not accept the host name \(host); start it with --http-host \(host)."
+            "This node does not accept the host name \(host); start it with --http-host \(name)."
         return Problem(.misdirectedRequest, "misdirected-request", detail)
     }
 
