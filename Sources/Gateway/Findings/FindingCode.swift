@@ -39,6 +39,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case instanceFailing = "instance-failing"
     case instanceFlapping = "instance-flapping"
     case instanceExpired = "instance-expired"
+    case standbyFailing = "standby-failing"
     case requestsFailing = "requests-failing"
     case checkRedirected = "check-redirected"
     case newAddressFailing = "new-address-failing"
@@ -173,7 +174,7 @@ extension FindingCode {
         case .linkBroken: Row(.warning, from: [.outside])
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
-        case .instanceFlapping, .instanceExpired, .requestsFailing: Row(.warning)
+        case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -31,6 +31,8 @@ package struct TrafficFacts: Sendable {
     package var flaps: [Flap] = []
     /// The ids of own instances whose registration has expired, by service.
     package var expired: [String: String] = [:]
+    /// Why own standbys fail their checks, by service.
+    package var standbys: [String: String] = [:]
 
     package init() {}
 }
@@ -48,7 +50,9 @@ struct TrafficRules {
     var own: [FindingBody] {
         let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
-        let lost: [FindingBody] = node.traffic.expired.sorted { $0.key < $1.key }.map(expired)
+        let lost: [FindingBody] =
+            node.traffic.expired.sorted { $0.key < $1.key }.map(expired)
+            + node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
         return first(failing) + first(flaps.map(flapping)) + first(lost)
     }
 
@@ -113,6 +117,16 @@ struct TrafficRules {
             "The service \(service) has lost its instance \(id) at \(node.name): it has "
                 + "crashed, or its registration was not renewed.",
             advice: "Read its log, and start it again."
+        )
+    }
+
+    private func standby(_ service: String, _ reason: String) -> FindingBody {
+        FindingBody(
+            .standbyFailing,
+            of: node.name,
+            about: service,
+            "The drained instance of \(service) at \(node.name) could not take over. \(reason)",
+            advice: "Start or repair it, or remove it from the service."
         )
     }
 

@@ -217,6 +217,49 @@ struct ReloadedNode {
         #expect(throws: TestSocket.Failure.self) { try TestSocket(to: address) }
     }
 
+    @Test func `a drain sends a client of HTTP2 away, and its open calls go on`() throws {
+        let settings: [UInt8] = [0, 0, 0, 4, 0, 0, 0, 0, 0]
+        let server = try ScriptedServer { connection, _ in
+            _ = try connection.bytes(24)
+            while true { try connection.send(connection.bytes(9)) }
+        }
+        let (_, back) = try pair(service(server))
+        let client = try TestConnection(address)
+        try client.send(Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + settings)
+        #expect(try client.bytes(9) == settings)
+        _ = try back.process.ask("POST /services/db/drain?timeout=1ms&endStreams=1m")
+        #expect(try client.bytes(17).starts(with: [0, 0, 8, 7]))
+        try client.send(settings)
+        #expect(try client.bytes(9) == settings)
+    }
+
+    @Test func `clients leave a demoted primary once there is another, and a standby is watched`()
+        throws
+    {
+        let (primary, one, two) = (try TemporaryFile("one"), try echo(), try echo("two"))
+        let (front, back) = try pair(
+            """
+            service:
+              db/one: tcp://127.0.0.1:\(one.listener.port)
+              db/two: tcp://127.0.0.1:\(two.listener.port)
+            service-check-command: db=grep -q $INSTANCE \(primary.path)
+            service-check-interval: 100ms
+            service-allow: db=front
+            data-dir: \(Temporary.path())
+            """
+        )
+        let client = try greeted()
+        try "".write(toFile: primary.path, atomically: true, encoding: .utf8)
+        try front.wait(forHealthy: 0, of: "db")
+        try client.send("still\r\n")
+        #expect(try client.line() == "still")
+        try "two".write(toFile: primary.path, atomically: true, encoding: .utf8)
+        #expect(try isReset(client))
+        #expect(try !back.process.ask("GET /status").body.contains("standby-failing"))
+        _ = try back.process.ask("POST /services/db/drain?instance=one&persist=true")
+        try eventually { try back.process.ask("GET /status").body.contains("standby-failing") }
+    }
+
     @Test func `a drain waits for connections, and resets them at its timeout`() throws {
         let (front, back) = try pair(service(try echo()))
         let client = try greeted()

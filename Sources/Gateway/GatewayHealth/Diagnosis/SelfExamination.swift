@@ -97,6 +97,7 @@ struct SelfExamination: Sendable {
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
         figures.traffic.expired = services.expired
+        figures.traffic.standbys = services.failingStandbys
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         return Result(

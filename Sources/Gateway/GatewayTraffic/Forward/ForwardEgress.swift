@@ -71,6 +71,9 @@ final class ForwardEgress: ForwardEnd {
         ConnectReply.connected.send(by: call)
         pump.ready(readiness)
         pump.start(call) { [self] in if $0 == .complete { close() } else { cancel() } }
+        request.whenDraining { [handle] in
+            handle.post { ($0 as? ForwardEgress)?.pump?.sayFarewell() }
+        }
     }
 
     func receive(_ event: CallEvent, attempt: UInt64) {

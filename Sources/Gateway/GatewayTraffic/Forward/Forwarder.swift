@@ -132,7 +132,6 @@ package final class Forwarder: Sendable {
             place.becomeEndless()
             counts.forwardsServed.increment()
             call.handle.perform(.share(wanted.service.text))
-            call.handle.perform(.share(wanted.service.text))
             let handle: ForwardHandle = ForwardHandle(remote: loop)
             onLoop { ForwardEgress(handle, call.handle, as: request, place, among: $0).start() }
             let reset: @Sendable () -> Void = { handle.listener()(.ended(.cancelled)) }

@@ -31,6 +31,7 @@ final class StreamPump {
     /// `nil` before `start`, and after the end.
     private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
     private var hasFailed: Bool = false
+    private var farewell: HTTP2Farewell = HTTP2Farewell()
 
     // From the socket to the call.
     private var isReadable: Bool = true
@@ -71,6 +72,12 @@ final class StreamPump {
         if hasFailed { endAfterLastBytes() } else { read() }
     }
 
+    /// Asks the client at the other end of the call to connect again, if its protocol allows that.
+    func sayFarewell() {
+        farewell.isWanted = true
+        if !hasReadEnd { send([]) }
+    }
+
     /// Ends all events; the socket closes when the pump is released.
     func stop() {
         call = nil
@@ -90,6 +97,7 @@ final class StreamPump {
         case .body(let piece, let isLast):
             if unwritten.isEmpty { loop.atEndOfTurn { self.write() } }
             hasLastPiece = isLast
+            farewell.read(fromClient: piece)
             if let size = unwritten.last?.count, size + piece.count < Self.smallPiece {
                 unwritten[unwritten.count - 1] += piece
             } else if !piece.isEmpty {
@@ -117,12 +125,20 @@ final class StreamPump {
                 return endIfComplete()
             }
             isReadable = piece.count == LaneLimits.pieceBytes || isEndWaiting
-            untaken += piece.count
             bytesRead += piece.count
             let isSmall: Bool = piece.count < Self.smallPiece
-            handle.perform(
-                .write(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece, isLast: false)
-            )
+            send(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece)
+        }
+    }
+
+    private func send(_ piece: [UInt8]) {
+        if let index = farewell.place(inServers: piece) {
+            for part in [piece[..<index], HTTP2Farewell.frame[...], piece[index...]] {
+                send(Array(part))
+            }
+        } else if !piece.isEmpty {
+            untaken += piece.count
+            call?.handle.perform(.write(piece, isLast: false))
         }
     }
 

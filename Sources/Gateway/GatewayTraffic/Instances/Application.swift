@@ -21,6 +21,8 @@ final class Application: Sendable {
         /// What ends each WebSocket, event stream and forwarded connection.
         var streams: [ObjectIdentifier: @Sendable () -> Void] = [:]
         var streamsEnd: Instant?
+        /// What asks the client of each forwarded connection to move on.
+        var farewells: [ObjectIdentifier: @Sendable () -> Void] = [:]
         /// Who has made each request, and what cuts it off.
         var callers: [ObjectIdentifier: (member: String, end: @Sendable () -> Void)] = [:]
     }
@@ -59,6 +61,9 @@ final class Application: Sendable {
     func setDraining(_ isDraining: Bool, streamsEnd: Instant?) {
         let former: Instant? = state.withLock { state in
             state.isDraining = isDraining
+            if isDraining {
+                for farewell in exchange(&state.farewells, with: [:]).values { farewell() }
+            }
             return exchange(&state.streamsEnd, with: streamsEnd)
         }
         if let streamsEnd, streamsEnd != former { endStreams(at: streamsEnd) }
@@ -102,6 +107,7 @@ final class Application: Sendable {
                 state.open -= 1
                 state.callers[identity] = nil
                 if !state.streams.isEmpty { state.streams[identity] = nil }
+                if !state.farewells.isEmpty { state.farewells[identity] = nil }
                 return state.open == 0 && state.isDraining
             }
             if isDrained { application.report(application, .drained) }
@@ -112,6 +118,17 @@ final class Application: Sendable {
         /// Notes what cuts the request off if its caller loses the right to it.
         func whenDenied(_ end: @escaping @Sendable () -> Void) {
             application.state.withLock { $0.callers[ObjectIdentifier(self)] = (caller, end) }
+        }
+
+        /// Runs `farewell`, which must not block, when a drain begins or has begun.
+        func whenDraining(_ farewell: @escaping @Sendable () -> Void) {
+            application.state.withLock { state in
+                if state.isDraining {
+                    farewell()
+                } else {
+                    state.farewells[ObjectIdentifier(self)] = farewell
+                }
+            }
         }
 
         /// Notes that the response is a stream, which a drain may stop with `end`.

@@ -65,6 +65,16 @@ package final class LocalServices: Sendable {
     package var open: Int { table.all.reduce(0) { $0 + $1.open } }
     /// The ids of instances that have lately expired without a successor, by service.
     package var expired: [String: String] { table.unrenewed(at: MonotonicClock.now) }
+    /// Why a `tcp://` instance with a persistent drain fails its check, by service.
+    package var failingStandbys: [String: String] {
+        var reasons: [String: String] = [:]
+        for instance in table.all
+        where instance.drain == .asked(persists: true) && !instance.serving.definition.speaksHTTP {
+            guard case .failing = instance.serving.health.state else { continue }
+            reasons[instance.name.service.text] = instance.serving.health.state.reason
+        }
+        return reasons
+    }
     var table: InstanceTable { state.withLock { $0.table } }
     var settings: ServiceSettings? { state.withLock { $0.settings } }
 
@@ -152,6 +162,23 @@ package final class LocalServices: Sendable {
             return true
         }
         if isNews { advance() }
+        if case .failed(.command, _) = result { moveConnections(from: name) }
+    }
+
+    /// Resets the connections to a server that its check rejects, such as a demoted primary.
+    ///
+    /// Without another instance they stay, because the fault may lie with the check.
+    private func moveConnections(from name: InstanceName) {
+        guard let target = table[name]?.serving, !target.definition.speaksHTTP,
+            target.health.state == .failing(.command),
+            let all = roster.servicesSoFar[name.service]?.instances
+        else { return }
+        // The list may still have this instance as healthy.
+        let others: [ServiceInstance] = all.filter {
+            $0.member.name != roster.localName || ($0.offer.id ?? .standard) != name.id
+        }
+        guard others.contains(where: { $0.health == .healthy }) else { return }
+        target.application.endRequests { _ in false }
     }
 
     /// Advances the table on another thread, once for all news until then.
