@@ -142,7 +142,6 @@ measure_traffic() {
     load_site alone- "${alone[@]}"
     time_visit http-down site "$public_offset" /large
     time_visit tcp-down site "$site_forward_offset" /large
-    time_visit http-up chat "$public_offset" /large --upload-file "$application/large"
     time_visit tcp-up chat "$chat_forward_offset" /large --upload-file "$application/large"
     wrk --threads 1 --connections 8 --duration $((members_seconds + 2)) --timeout 60 \
         --header 'Host: site.test' "http://$(at "$public_offset")/large" > /dev/null &
@@ -151,14 +150,18 @@ measure_traffic() {
     load_site beside- "${alone[@]}"
     wait "$downloads"
     load_site '' "${wrk_members[@]}"
+    if is_pingd "$1"; then
+        end_all_nodes
+        run_hops "$1" --access-log "$scratch/access.log"
+        run_twin "$1" --public-buffer 0
+        load_both logged- unlogged-
+        at_twin time_visit streamed-up chat "$public_offset" /large -T "$application/large"
+    fi
+    # The last one, because the disk stays busy for a while after it.
+    time_visit http-up chat "$public_offset" /large --upload-file "$application/large"
     end_all_nodes
-    is_pingd "$1" || return 0
-    run_hops "$1" --access-log "$scratch/access.log"
-    run_twin "$1" --public-buffer 0
-    load_both logged- unlogged-
-    at_twin time_visit streamed-up chat "$public_offset" /large --upload-file "$application/large"
-    end_all_nodes
-    rm "$scratch/access.log"
+    rm -f "$scratch/access.log"
+    sync
 }
 
 hops_kib() { echo $(($(private_kib "${hops[0]}") + $(private_kib "${hops[1]}"))); }

@@ -83,6 +83,14 @@ import Testing
         #expect(disk.fileBytes == 0)
     }
 
+    @Test func `a spool that has waited too long for the disk stores nothing`() async throws {
+        let disk = try disk(blocks: 8)
+        let spool = Spool(on: disk, patience: .zero) { _ in }
+        spool.add(ArraySlice(repeating: 1, count: 2 * Self.block))
+        await settle(disk)
+        withExtendedLifetime(spool) { #expect(disk.fileBytes == 0) }
+    }
+
     @Test func `at its share a writer keeps the reader's pace, and an end frees the disk`()
         async throws
     {

@@ -36,12 +36,19 @@ final class Spool: Sendable {
     private static let fastRate: Double = 50e6
 
     private let disk: SpoolDisk
+    private let patience: Duration?
     private let listener: @Sendable (Event) -> Void
     private let state: Mutex<State> = Mutex(State())
 
     /// `listener` runs on the disk's thread, never within a call of this object.
-    init(on disk: SpoolDisk, listener: @escaping @Sendable (Event) -> Void) {
-        (self.disk, self.listener) = (disk, listener)
+    ///
+    /// While the disk is behind by `patience`, this spool stores nothing.
+    init(
+        on disk: SpoolDisk,
+        patience: Duration? = nil,
+        listener: @escaping @Sendable (Event) -> Void
+    ) {
+        (self.disk, self.patience, self.listener) = (disk, patience, listener)
     }
 
     deinit {
@@ -67,12 +74,14 @@ final class Spool: Sendable {
     func want(_ count: Int) { change { $0.wanted += count } }
 
     private func change(_ body: @escaping @Sendable (inout State) -> Void) {
+        let deadline: ContinuousClock.Instant? = patience.map { .now + $0 }
         disk.perform { [self] in
+            let share: Int = deadline.map { $0 <= .now } == true ? 0 : disk.share
             let events: [Event] = state.withLock { state in
                 guard !state.isOver else { return [] }
                 body(&state)
                 // In this order, a spool on a full disk gets the blocks that it has just freed.
-                return deliver(&state) + store(&state)
+                return deliver(&state) + store(&state, upTo: share)
             }
             for event in events { listener(event) }
         }
@@ -101,10 +110,10 @@ final class Spool: Sendable {
         return Array(state.memory.prefix(SpoolDisk.blockBytes))
     }
 
-    private func store(_ state: inout State) -> [Event] {
+    private func store(_ state: inout State, upTo share: Int) -> [Event] {
         guard !state.isOver else { return [] }
         let size: Int = SpoolDisk.blockBytes
-        while state.memory.count >= size, state.blocks.count < disk.share / size,
+        while state.memory.count >= size, state.blocks.count < share / size,
             let block = disk.store(state.memory.prefix(size))
         {
             state.blocks.append(block)
