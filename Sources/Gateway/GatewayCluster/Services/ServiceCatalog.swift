@@ -65,10 +65,21 @@ package struct Service: Sendable {
         self.name = name
         self.instances = instances
         healthy = instances.filter { $0.health == .healthy }
-        let offers: [(member: String, offer: ServiceOffer)] =
-            instances.filter { $0.member.state == .alive }.map { ($0.member.name, $0.offer) }
-        candidates = Candidates(offers: offers)
-        tcpCandidates = Candidates(offers: offers, isTCP: true)
+        candidates = Self.candidates(among: instances, isTCP: false)
+        tcpCandidates = Self.candidates(among: instances, isTCP: true)
+    }
+
+    /// Suspects are the last resort: a member that returns from a cut accuses all the others, and
+    /// they need a moment to refute that.
+    private static func candidates(among instances: [ServiceInstance], isTCP: Bool) -> Candidates {
+        func candidates(withSuspects: Bool) -> Candidates {
+            let chosen: [ServiceInstance] = instances.filter {
+                $0.member.state == .alive || withSuspects && $0.member.state == .suspect
+            }
+            return Candidates(offers: chosen.map { ($0.member.name, $0.offer) }, isTCP: isTCP)
+        }
+        let alive: Candidates = candidates(withSuspects: false)
+        return alive.isEmpty ? candidates(withSuspects: true) : alive
     }
 
     /// The instances for a forward, or those for the proxy.

@@ -15,7 +15,7 @@ import ServiceRouting
 /// No byte is read before an application has accepted the connection. So until then, any failure
 /// can go on to another instance.
 final class ForwardIngress: ForwardEnd {
-    /// How long a client waits for instances that are not known yet, are starting, or drain.
+    /// How long a client waits for instances that are not known yet, or may soon be back.
     static let searchTime: Duration = .seconds(5)
     private static let searchInterval: Duration = .milliseconds(50)
     /// How long a member may take to connect to its application.
@@ -81,7 +81,7 @@ final class ForwardIngress: ForwardEnd {
     private func expectsInstance(in catalog: ServiceCatalog) -> Bool {
         let service: Service? = catalog[forward.service]
         return !catalog.isComplete || catalog.mayHide(forward.service)
-            || service?.instances.contains { [.starting, .draining].contains($0.health) }
+            || service?.instances.contains { [.starting, .draining, .dead].contains($0.health) }
                 ?? (loop.now < forwarder.start + Self.searchTime)
     }
 

@@ -46,6 +46,8 @@ final class ForwardedConnections: LoopGuest {
     private let roster: Roster
     /// The members that had a connection while they were alive.
     private var watched: Set<String> = []
+    /// Those that were gone at the last look; a false report of a death is refuted by the next.
+    private var missed: Set<String> = []
 
     init(on loop: EventLoop, roster: Roster) { (self.loop, self.roster) = (loop, roster) }
 
@@ -63,7 +65,10 @@ final class ForwardedConnections: LoopGuest {
 
     private func lookLater() {
         loop.schedule(at: loop.now + Self.watchInterval) { [self] in
-            for member in watched where !roster.isPresent(member) {
+            let before: Set<String> = missed
+            missed = watched.filter { !roster.isPresent($0) }
+            for member in missed.intersection(before) {
+                missed.remove(member)
                 watched.remove(member)
                 // A member that leaves may still have bytes on the lane, which it closes itself.
                 guard (try? roster.member(named: member))?.state != .left else { continue }
@@ -71,7 +76,7 @@ final class ForwardedConnections: LoopGuest {
                     end.abort(CallFailure.memberNotAlive.code)
                 }
             }
-            if ends.isEmpty { watched = [] }
+            if ends.isEmpty { (watched, missed) = ([], []) }
             if !watched.isEmpty { lookLater() }
         }
     }
