@@ -45,8 +45,11 @@ def freeze(trial: Trial, host: Host, unit: str, harm: Harm) -> None:
     with trial.outage(host, harm) as outage:
         host.run(f"systemctl kill --signal STOP {unit}")
         hold(trial, outage)
-        # The watchdog may have ended it.
+        # The watchdog may have ended it, and its new start was then the repair.
         host.attempt(f"systemctl kill --signal CONT {unit}")
+        shown = host.attempt(f"systemctl show --value -p ExecMainStartTimestampMonotonic {unit}")
+        if (start := int(shown.stdout) / 1e6) > outage.begin:
+            outage.repair = min(outage.repair, start)
 
 
 @contextlib.contextmanager
