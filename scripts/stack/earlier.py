@@ -31,6 +31,8 @@ systemctl restart 'postgresql@*'
 def build(stack: Stack) -> Entrance:
     for name, text in SETTINGS.items():
         (stack.files / name).write_text(text)
+    tokens = stack.files / "tokens"
+    tokens.write_text(tokens.read_text().replace(" deploy=shop", ""))
     unit = stack.files / "shop@.service"
     unit.write_text(re.sub(r"ExecStart=.*\n.*", "ExecStart=gunicorn shop:app", unit.read_text()))
     worker = stack.files / "store-order"
