@@ -82,6 +82,14 @@ package struct MembershipSettings: Sendable, Equatable {
     ///
     /// Not in memberlist.
     package var answersOutdatedAlive = true
+    /// Whether a death is only a suspicion if its author was away itself (protocol §8.3).
+    ///
+    /// Not in memberlist.
+    package var doubtsStaleVerdicts: Bool = true
+    /// Whether an outdated accusation of this node is answered (protocol §8.5).
+    ///
+    /// Not in memberlist.
+    package var repeatsRefutations: Bool = true
     /// Whether nodes that share a name by mistake are kept from ending each other's membership.
     ///
     /// Not in memberlist; see `NameOwner`.

@@ -110,6 +110,7 @@ extension Participant {
             self.awaited.remove(name)
             strangers.remove(name)
             accusationsRepeated.remove(name)
+            returnedAt[name] = nil
             outputs.append(.report(.reaped(name)))
         }
         statistics.reaped += gone.count

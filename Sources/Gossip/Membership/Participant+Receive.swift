@@ -16,7 +16,9 @@ extension Participant {
         case .indirectPing(let request): relay(request, from: source, at: now)
         case .ack(let ack): receive(ack, from: source, at: now)
         case .nack(let nack): receive(nack, from: source)
-        case .suspect(let suspect): receiveSuspect(suspect, at: now)
+        case .suspect(let suspect):
+            repeatRefutation(of: suspect, from: source, at: now)
+            receiveSuspect(suspect, at: now)
         case .alive(let alive): receiveAlive(alive, from: source, at: now)
         case .dead(let dead): receiveDead(dead, from: source, at: now)
         case .user(let bytes): outputs.append(.deliver(bytes, from: source))

@@ -121,6 +121,7 @@ extension Participant {
         }
         followInRing(slot)
         let new = table[slot]
+        noteReturn(of: old, at: now)
         welcomeBack(new)
         updateLostMembers(new, isDead: false, at: now)
         reportRefutation(by: new, after: old)
@@ -226,7 +227,14 @@ extension Participant {
         guard isNameBounded(message.from), isRefutable(message.incarnation, by: message.node),
             isBelievable(message.incarnation, of: message.node)
         else { return }
-        declareDead(message, from: source, at: now)
+        if isStaleVerdict(message, at: now) {
+            applySuspect(
+                Suspect(incarnation: message.incarnation, node: message.node, from: message.from),
+                at: now
+            )
+        } else {
+            declareDead(message, from: source, at: now)
+        }
     }
 
     /// Marks a member as dead, or as left if the message is its own (protocol §8.3).
@@ -295,6 +303,17 @@ extension Participant {
         // over the update's operation, which would otherwise complete before anything was sent.
         let update = queue[about: name]?.operation
         enqueueBroadcast(local.announcement, for: update)
+    }
+
+    /// Answers an accuser that has missed this node's refutation, and would otherwise declare it
+    /// dead although its pings are answered (protocol §8.5).
+    mutating func repeatRefutation(of message: Suspect, from source: Endpoint, at now: Instant) {
+        guard settings.repeatsRefutations, message.node == name, message.incarnation < incarnation,
+            !isLeaving, let accuser = table[message.from], accuser.endpoint == source
+        else { return }
+        if let last = lastRepetition, last == (accuser.name, now) { return }
+        lastRepetition = (accuser.name, now)
+        sendPlain(local.announcement.encoded, to: accuser)
     }
 
     /// Gossips the accusation against `known` once more, because it has sent an outdated alive

@@ -39,6 +39,10 @@ package struct Participant: Sendable {
     var suspicions = SuspicionTimers()
     /// Members whose accusation was gossiped again since their state last changed (protocol §8.6).
     var accusationsRepeated: Set<MemberName> = []
+    /// When members of the table were last found alive after being suspect or dead.
+    var returnedAt: [MemberName: Instant] = [:]
+    /// The last refutation that was repeated; a packet full of accusations gets one answer.
+    var lastRepetition: (to: MemberName, at: Instant)?
     var relays = RelayTable()
     var ring: WatchRing
     var crashChecks: CrashChecks = CrashChecks()

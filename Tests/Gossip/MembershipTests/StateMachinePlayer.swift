@@ -20,6 +20,7 @@ extension StateMachineVectorTests {
             settings.deadNodeReclaimTime = .seconds(script.deadNodeReclaimSeconds)
             // The reference does not; a behaviour test covers what we add.
             settings.answersOutdatedAlive = false
+            settings.doubtsStaleVerdicts = false
             settings.checksVersions = false
             settings.takeoverTime = .zero
             settings.protectsNames = false

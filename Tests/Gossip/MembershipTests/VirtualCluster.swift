@@ -37,6 +37,8 @@ struct VirtualCluster {
     private var deadlines: [Instant?] = []
     /// The share of packets that never arrive; streams are reliable.
     var loss = 0.0
+    /// Nodes that reach only each other.
+    var cutOff: Range<Int> = 0..<0
     private let settings: MembershipSettings
     private var random: SplitMix64
     /// Latest first, so that the next is the last.
@@ -182,10 +184,10 @@ struct VirtualCluster {
             #expect(payload.count + (checksum ? 5 : 0) <= settings.udpBufferSize)
             digest = digest &* 31 &+ UInt64(payload.count)
             let isLost = Double(random.index(below: 1_000_000)) < loss * 1_000_000
-            guard let other = index(at: to), !isLost else { return }
+            guard let other = index(at: to, from: number), !isLost else { return }
             schedule(.packet(payload, from: number, to: other))
         case .openStream(let id, let to, let purpose):
-            guard let other = index(at: to) else { return }
+            guard let other = index(at: to, from: number) else { return }
             var table: PushPull?
             if case .pushPull(let join) = purpose {
                 table = nodes[number].participant.pushPull(join: join)
@@ -200,8 +202,9 @@ struct VirtualCluster {
         }
     }
 
-    private func index(at endpoint: Endpoint) -> Int? {
+    private func index(at endpoint: Endpoint, from sender: Int) -> Int? {
         let number = Int(endpoint.address[2]) << 8 | Int(endpoint.address[3])
+        guard cutOff.contains(number) == cutOff.contains(sender) else { return nil }
         return nodes.indices.contains(number) ? number : nil
     }
 }

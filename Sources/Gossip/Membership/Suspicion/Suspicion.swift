@@ -202,7 +202,7 @@ struct SuspicionTimers: Sendable {
         for (name, suspicion) in running {
             precondition(
                 suspicion.confirmations <= suspicion.confirmationsWanted,
-                "\(suspicion.confirmations) have mergeSource the suspicion of \(name)"
+                "\(suspicion.confirmations) have confirmed the suspicion of \(name)"
             )
         }
     }

@@ -32,6 +32,8 @@ struct LostMembers: Equatable, Sendable {
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
 
+    func contains(_ name: MemberName) -> Bool { !isEmpty && entries[name] != nil }
+
     mutating func insert(_ name: MemberName, at endpoint: Endpoint, diedAt: Instant) {
         let entry = Entry(endpoint: endpoint, diedAt: diedAt)
         if entries.updateValue(entry, forKey: name) == nil { order.append(name) }

@@ -208,5 +208,8 @@ package struct LifeguardParts: OptionSet, Hashable, Sendable {
         }
         settings.confirmsSuspicions = contains(.dynamicSuspicion)
         settings.accusesInPings = contains(.buddy)
+        // These would hide false positives that the paper counts.
+        settings.doubtsStaleVerdicts = false
+        settings.repeatsRefutations = false
     }
 }
