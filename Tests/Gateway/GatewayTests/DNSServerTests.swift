@@ -81,6 +81,14 @@ import Testing
         #expect(empty.code == .noError && empty.answerCount == 0)
     }
 
+    @Test func `suspects are answered if no other instance is healthy`() throws {
+        set([
+            Self.member("b", .suspect, "hfit000000:80:10.0.0.2"),
+            Self.member("c", .suspect, "href000000:80"), Self.member("d", .dead, "hfit000000:80"),
+        ])
+        #expect(try ask("api.service.pingd").records.map(\.content) == [.address([10, 0, 0, 2])])
+    }
+
     @Test func `a node that has not found its cluster answers SERVFAIL`() throws {
         set([Member("a")])
         node.script.withLock { $0.readiness.wantsToJoin = true }

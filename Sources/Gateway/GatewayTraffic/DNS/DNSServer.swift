@@ -173,10 +173,14 @@ private final class ListingCache: Sendable {
         guard let service = catalog[name] else {
             return catalog.mayHide(name) ? ZoneDirectory.Listing([], isComplete: false) : nil
         }
+        // Suspects are the last resort, as for the proxy.
+        let usable: [ServiceInstance] =
+            service.healthy.isEmpty
+            ? service.instances.filter { $0.health == .suspect && $0.offer.state == .healthy }
+            : service.healthy
         // A tag's entry says whether any instance is healthy, but has the address of only one.
-        let isComplete: Bool =
-            !catalog.mayHide(name) && !service.healthy.contains(where: \.isSummary)
-        let instances = service.healthy.compactMap { ZoneDirectory.Instance($0) }
+        let isComplete: Bool = !catalog.mayHide(name) && !usable.contains(where: \.isSummary)
+        let instances = usable.compactMap { ZoneDirectory.Instance($0) }
         let listing: ZoneDirectory.Listing = .init(instances, isComplete: isComplete)
         listings.withLock { $0[name] = listing }
         return listing
