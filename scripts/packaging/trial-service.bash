@@ -201,10 +201,16 @@ wait_until 20 curl --fail --location --cacert /etc/pingd/site.crt http://localho
     fail 'it serves no visitor'
 wait_until 20 grep '"scheme":"https".*"status":200' /var/log/pingd/access.log ||
     fail 'it writes no access log'
+has_buffer_file() { [[ -n $(find "/proc/$(property MainPID)/fd" -lname '*/var/tmp/pingd-*') ]]; }
+truncate --size 100M /srv/upload
+curl --silent --limit-rate 2M --cacert /etc/pingd/site.crt -T /srv/upload https://localhost/ &
+upload=$!
+wait_until 30 has_buffer_file || fail 'it does not buffer a slow upload'
+kill "$upload"
 systemctl stop pingd
 kill "$site"
 cp /srv/member.yaml $settings
-say "serves visitors on the ports 80 and 443, and logs their requests"
+say "serves visitors on the ports 80 and 443, logs their requests, and buffers their uploads"
 
 systemctl start pingd.socket
 [[ $(curl --silent --max-time 20 http://127.0.0.1:8946/healthz) == '{"status":"ok"}' ]] ||

@@ -173,6 +173,18 @@ struct ReloadedNode {
         #expect(error.value == ECONNRESET)
     }
 
+    @Test func `a client waits while the only instance is on a dead member`() throws {
+        let server = try echo()
+        let (front, back) = try pair(service(server))
+        back.process.program.send(signal: SIGKILL)
+        try eventually {
+            try front.process.ask("GET /services/db").body.contains(#""health":"dead""#)
+        }
+        let client = try TestConnection(address)
+        try front.reload(forward + service(server))
+        #expect(try client.line() == "hello")
+    }
+
     @Test func `a service is relayed only while a rule names it`() throws {
         let server = try echo()
         let (front, back) = try pair(service(server, allowing: nil))
