@@ -55,26 +55,26 @@ package final class UpstreamClient: Sendable {
     ) -> UpstreamRequest {
         var request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
         if let host { request.fields.append("Host", host) }
-        return start(request, for: path == nil ? .connectionCheck : .check) { events in
-            for event in events {
-                switch event {
-                case .head(let status, _, _): completion(.responded(status))
-                case .end where path == nil: completion(.connected)
-                case .failed(let error): completion(.failed(error))
-                default: break
-                }
-            }
-        }
+        return check(request, for: path == nil ? .connectionCheck : .check, completion)
     }
 
     /// Connects and hangs up; `listener` gets `connected`, and then `reacted` if the upstream does.
     package func knock(_ listener: @escaping @Sendable (UpstreamCheck) -> Void) -> UpstreamRequest {
-        start(ClientRequest(.get, "/", fields: [:]), for: .knock) { events in
+        check(ClientRequest(.get, "/", fields: [:]), for: .knock, listener)
+    }
+
+    private func check(
+        _ request: ClientRequest,
+        for purpose: RequestPurpose,
+        _ listener: @escaping @Sendable (UpstreamCheck) -> Void
+    ) -> UpstreamRequest {
+        start(request, for: purpose) { events in
             for event in events {
-                switch event {
-                case .taken: listener(.connected)
-                case .end: listener(.reacted)
-                case .failed(let error): listener(.failed(error))
+                switch (event, purpose) {
+                case (.head(let status, _, _), .check): listener(.responded(status))
+                case (.end, .connectionCheck), (.taken, .knock): listener(.connected)
+                case (.end, .knock): listener(.reacted)
+                case (.failed(let error), _): listener(.failed(error))
                 default: break
                 }
             }

@@ -85,7 +85,7 @@ import Testing
 
     @Test func `a spool that has waited too long for the disk stores nothing`() async throws {
         let disk = try disk(blocks: 8)
-        let spool = Spool(on: disk, patience: .zero) { _ in }
+        let spool = Spool(on: disk, maximumLag: .zero) { _ in }
         spool.add(ArraySlice(repeating: 1, count: 2 * Self.block))
         await settle(disk)
         withExtendedLifetime(spool) { #expect(disk.fileBytes == 0) }

@@ -5,7 +5,6 @@ import GatewayRequests
 import Memberlist
 import Reactor
 import Serf
-import Synchronization
 
 /// Changes the node's gossip keys, one change after the other.
 ///
@@ -143,30 +142,16 @@ extension [KeysBody.Key] {
 
 /// Runs tasks on one thread of its own: writing keys to a disk must not block other tasks.
 final class KeyringExecutor: TaskExecutor {
-    private let remote = Mutex<LoopRemote?>(nil)
-
-    deinit { remote.withLock { $0 }?.post { loop in loop.stop() } }
+    private let writer: LazyThread = LazyThread(name: "keys")
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         let executor = asUnownedTaskExecutor()
-        guard let thread = thread() else {
+        guard let thread = try? writer.start() else {
             // No thread could be started, so the caller's runs the job.
             job.runSynchronously(on: executor)
             return
         }
         thread.post { _ in job.runSynchronously(on: executor) }
-    }
-
-    private func thread() -> LoopRemote? {
-        remote.withLock { remote in
-            if let remote { return remote }
-            do throws(Errno) {
-                remote = try LoopThread.start(name: "keys") { _ in }
-            } catch {
-                return nil
-            }
-            return remote
-        }
     }
 }

@@ -33,12 +33,12 @@ final class HealthCheck: Sendable {
         var request: UpstreamRequest?
         var command: Task<Void, Never>?
         var startupStatuses: ClosedRange<Int>?
-        /// How many knocks in a row the application has reacted to, up to `habit`.
+        /// How many knocks in a row the application has reacted to, up to `reactionsNeeded`.
         var reactions: Int = 0
     }
 
-    /// After so many reactions, silence means that the application hangs; some never react.
-    private static let habit: Int = 3
+    /// Some applications never react, so silence counts as a hang only after this many reactions.
+    private static let reactionsNeeded: Int = 3
 
     private let instance: InstanceDefinition
     private let client: UpstreamClient
@@ -104,10 +104,10 @@ final class HealthCheck: Sendable {
         -> UpstreamRequest
     {
         client.knock { [weak self] result in
-            if result == .connected, reactions == Self.habit { return }
+            if result == .connected, reactions == Self.reactionsNeeded { return }
             // After a refusal, another program may take the port.
             self?.state.withLock {
-                $0.reactions = result == .reacted ? min(reactions + 1, Self.habit) : 0
+                $0.reactions = result == .reacted ? min(reactions + 1, Self.reactionsNeeded) : 0
             }
             finish(Self.judge(result, expecting: nil))
         }

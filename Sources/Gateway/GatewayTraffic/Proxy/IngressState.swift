@@ -26,6 +26,8 @@ struct IngressState {
     private static let step = 64 * 1024
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade = Duration.seconds(3_600)
+    /// Bytes in a second; a disk would not free the application sooner than such a client does.
+    private static let fastRate: Double = 50e6
 
     var member: String
     let front: any RelayFront
@@ -267,7 +269,8 @@ struct IngressState {
 
     mutating func endMeasuring(after time: Duration, makeSpool: () -> Spool) {
         guard case .measured(let taken) = download else { return }
-        guard flow.unsent > 0, Spool.isSlow(taken, in: time) else { return download = .watched }
+        let isSlow: Bool = Double(taken) < Self.fastRate * (time / .seconds(1))
+        guard flow.unsent > 0, isSlow else { return download = .watched }
         let spool: Spool = makeSpool()
         download = .spooled(spool)
         spool.want(2 * SpoolDisk.blockBytes - flow.unsent)

@@ -67,8 +67,7 @@ final class ProxyEgress: Sendable {
     }
 
     private static func isEventStream(_ fields: HeaderFields, _ length: BodyLength?) -> Bool {
-        (length == nil || length == .chunked)
-            && fields["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
+        (length == nil || length == .chunked) && fields.declaresEventStream
     }
 }
 

@@ -22,7 +22,7 @@ final class ProxyIngress: Sendable {
     /// How long the pace of a visitor's download is measured.
     private static let paceTime: Duration = .milliseconds(250)
     /// Visitors who never read must not keep the disk busy for those who do.
-    private static let diskPatience: Duration = .milliseconds(100)
+    private static let maximumDiskLag: Duration = .milliseconds(100)
 
     /// What all requests of a node share.
     final class Context: Sendable {
@@ -161,7 +161,7 @@ final class ProxyIngress: Sendable {
         disk.perform(after: Self.paceTime) { [weak self] in
             self?.change { state in
                 state.endMeasuring(after: Self.paceTime) {
-                    Spool(on: disk, patience: Self.diskPatience) { [weak self] event in
+                    Spool(on: disk, maximumLag: Self.maximumDiskLag) { [weak self] event in
                         self?.change { $0.receive(spooled: event) }
                     }
                 }

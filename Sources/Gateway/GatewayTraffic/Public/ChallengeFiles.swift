@@ -15,10 +15,8 @@ final class ChallengeFiles: Sendable {
     private static let waitingLimit: Int = 64
 
     /// The thread that reads, from the first challenge on; a slow disk must not hold up visitors.
-    private let reader: Mutex<LoopRemote?> = Mutex(nil)
+    private let reader: LazyThread = LazyThread(name: "challenges")
     private let waiting: Atomic<Int> = Atomic(0)
-
-    deinit { reader.withLock { $0 }?.post { $0.stop() } }
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {
@@ -37,7 +35,7 @@ final class ChallengeFiles: Sendable {
         -> StreamedReply
     {
         guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit,
-            let thread = thread()
+            let thread = try? reader.start()
         else {
             waiting.subtract(1, ordering: .relaxed)
             return .now(.bare(.serviceUnavailable))
@@ -51,13 +49,6 @@ final class ChallengeFiles: Sendable {
         }
         return .open(timeout: .seconds(10)) { event in
             if event == .overdue { client.perform(.respond(.bare(.serviceUnavailable))) }
-        }
-    }
-
-    private func thread() -> LoopRemote? {
-        reader.withLock { remote in
-            if remote == nil { remote = try? LoopThread.start(name: "challenges") { _ in } }
-            return remote
         }
     }
 

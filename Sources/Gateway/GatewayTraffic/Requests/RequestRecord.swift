@@ -77,8 +77,12 @@ struct RequestRecord: Sendable {
 extension RelayedResponse {
     /// Whether the response has no end of its own.
     var isStream: Bool {
-        status == .switchingProtocols
-            || length == nil
-                && fields["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
+        status == .switchingProtocols || length == nil && fields.declaresEventStream
+    }
+}
+
+extension HeaderFields {
+    var declaresEventStream: Bool {
+        self["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }

@@ -32,33 +32,25 @@ final class Spool: Sendable {
         var isOver: Bool = false
     }
 
-    /// Bytes in a second; a disk would not free the application sooner than such a client does.
-    private static let fastRate: Double = 50e6
-
     private let disk: SpoolDisk
-    private let patience: Duration?
+    private let maximumLag: Duration?
     private let listener: @Sendable (Event) -> Void
     private let state: Mutex<State> = Mutex(State())
 
     /// `listener` runs on the disk's thread, never within a call of this object.
     ///
-    /// While the disk is behind by `patience`, this spool stores nothing.
+    /// While the disk is more than `maximumLag` behind, this spool stores nothing.
     init(
         on disk: SpoolDisk,
-        patience: Duration? = nil,
+        maximumLag: Duration? = nil,
         listener: @escaping @Sendable (Event) -> Void
     ) {
-        (self.disk, self.patience, self.listener) = (disk, patience, listener)
+        (self.disk, self.maximumLag, self.listener) = (disk, maximumLag, listener)
     }
 
     deinit {
         let blocks: [Int] = state.withLock { Array($0.blocks) }
         disk.perform { [disk] in disk.release(blocks) }
-    }
-
-    /// Whether a client that has moved `bytes` in `time` is worth a spool.
-    static func isSlow(_ bytes: Int, in time: Duration) -> Bool {
-        Double(bytes) < fastRate * (time / .seconds(1))
     }
 
     func add(_ bytes: ArraySlice<UInt8>) {
@@ -74,7 +66,7 @@ final class Spool: Sendable {
     func want(_ count: Int) { change { $0.wanted += count } }
 
     private func change(_ body: @escaping @Sendable (inout State) -> Void) {
-        let deadline: ContinuousClock.Instant? = patience.map { .now + $0 }
+        let deadline: ContinuousClock.Instant? = maximumLag.map { .now + $0 }
         disk.perform { [self] in
             let share: Int = deadline.map { $0 <= .now } == true ? 0 : disk.share
             let events: [Event] = state.withLock { state in

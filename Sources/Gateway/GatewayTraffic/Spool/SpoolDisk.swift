@@ -34,14 +34,12 @@ final class SpoolDisk: Sendable {
     private let logger: Logger
     private let limit: Atomic<Int> = Atomic(0)
     private let state: Mutex<State> = Mutex(State())
-    private let thread: Mutex<LoopRemote?> = Mutex(nil)
+    private let thread: LazyThread = LazyThread(name: "spool")
     private let warning: RepeatedWarning = RepeatedWarning()
 
     init(in folder: String = standardFolder, logger: Logger) {
         (self.folder, self.logger) = (folder, logger)
     }
-
-    deinit { thread.withLock { $0 }?.post { $0.stop() } }
 
     /// The most bytes of one body; with 0, make no spool, because there may be no thread.
     var share: Int { limit.load(ordering: .relaxed) / 2 }
@@ -49,11 +47,7 @@ final class SpoolDisk: Sendable {
 
     func set(limit bytes: Int) {
         do throws(Errno) {
-            try thread.withLock { remote throws(Errno) in
-                if remote == nil, bytes > 0 {
-                    remote = try LoopThread.start(name: "spool") { _ in }
-                }
-            }
+            if bytes > 0 { try thread.start() }
             limit.store(bytes, ordering: .relaxed)
         } catch {
             warn("\(error)")
@@ -62,11 +56,11 @@ final class SpoolDisk: Sendable {
 
     /// Runs jobs one after the other.
     func perform(_ job: @escaping @Sendable () -> Void) {
-        thread.withLock { $0 }?.post { _ in job() }
+        thread.running?.post { _ in job() }
     }
 
     func perform(after delay: Duration, _ job: @escaping @Sendable () -> Void) {
-        thread.withLock { $0 }?.post { _ = $0.schedule(at: $0.now + delay, job) }
+        thread.running?.post { _ = $0.schedule(at: $0.now + delay, job) }
     }
 
     /// Stores `blockBytes`, and returns the number of the block; `nil` if there is no room.

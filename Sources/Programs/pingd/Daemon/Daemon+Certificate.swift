@@ -11,7 +11,7 @@ extension Daemon {
     /// How often the certificate is looked at; some are valid for less than a day.
     private static let certificateInterval: Duration = .seconds(600)
 
-    /// Logs the public certificates that were skipped; returns whether there is none.
+    /// Logs each unusable public certificate, and returns `true` if all are usable.
     func reportCertificates(of configuration: Configuration) -> Bool {
         for problem in configuration.certificateProblems {
             logger.warning(
