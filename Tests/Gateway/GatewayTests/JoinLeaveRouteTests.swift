@@ -118,7 +118,7 @@ import Testing
             let answer = try served.ask("POST /leave")
             #expect(answer.status == 200)
             #expect(answer.body == "{\"left\":true,\"told\":true}\n")
-            try await eventually { count.value == 1 }
+            try eventually { count.value == 1 }
             // Asked again it says the same.
             let again = try served.post("{}", to: "/leave?timeout=1s")
             #expect(again.status == 200 && again.body == answer.body)
