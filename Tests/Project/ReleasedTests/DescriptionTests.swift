@@ -8,7 +8,9 @@ import Testing
 ///
 /// `scripts/check-api` asks a running node whether it behaves as the description of 0.1.0 says.
 @Suite(.scoped) struct DescriptionTests {
-    @Test(arguments: ["openapi.yaml", "openapi-0.2.0.yaml", "openapi-0.3.0.yaml"])
+    @Test(arguments: [
+        "openapi.yaml", "openapi-0.2.0.yaml", "openapi-0.3.0.yaml", "openapi-0.4.0.yaml",
+    ])
     func `every path, parameter, status, property and value that was released is described`(
         record: String
     ) throws {

@@ -89,6 +89,54 @@ import Testing
         )
     }
 
+    @Test func `batches of durable messages have the bytes that were released`() throws {
+        let entries = [OutboxBatch.Entry(number: 3, payload: [1, 2], topic: "mail")]
+        let batch = OutboxBatch(identity: 0x0102, entries: entries)
+        let header = NextBatchHeader(
+            previous: BatchEnd(identity: 0x0102, number: 2, token: 7),
+            token: 8
+        )
+        let full = InboxFull(held: 4, highest: 9)
+        #expect(OutboxBatch(batch.bytes)?.entries == entries)
+        #expect(NextBatchHeader(header.bytes + batch.bytes) == header)
+        #expect(InboxFull(full.text)?.held == 4)
+        try Released.expectKept(
+            "methods/deliver-forms.txt",
+            in: [
+                "with a topic: \(batch.bytes.escaped)", "next: \(header.bytes.escaped)",
+                "full: \(full.text)", "not the next: \(NextBatchHeader.refusal)",
+            ]
+        )
+    }
+
+    @Test func `records of instances have the bytes that were released`() throws {
+        let version = RecordVersion(chance: 12_345).next
+        let api = try #require(ServiceName("api"))
+        let plain = ServiceOffer(api, state: .healthy, sinceUnixSeconds: 1_798_370_963)
+        var canary = ServiceOffer(
+            api,
+            endpoint: .init(host: "10.0.0.1", port: 3_000),
+            state: .draining,
+            sinceUnixSeconds: 1_798_370_963
+        )
+        canary.id = InstanceID("canary")
+        canary.weight = 5
+        canary.tags = ["v2"]
+        let record = ServiceRecord([plain, canary], version: version)
+        let request = RecordRequest(of: "one", version)
+        let tag = try #require(ServiceSummary(of: record.offers, version: version))
+        #expect(ServiceRecord(record.bytes)?.offers == record.offers)
+        #expect(RecordRequest(request.bytes) == request)
+        try Released.expectKept(
+            "methods/record-forms.txt",
+            in: [
+                "call: \(request.bytes.escaped)", "record: \(record.bytes.escaped)",
+                "rejected: \(RecordReply.rejected.bytes.escaped)",
+                "tag: \(tag.value(within: 512, hasLanes: true))",
+            ]
+        )
+    }
+
     @Test func `findings have the codes that were released`() throws {
         try Released.expectKept(
             "findings.txt",

@@ -8,7 +8,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = ["journal-v1", "journal-v2", "journal-v3"]
+    static let formats = (1...5).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
@@ -20,7 +20,8 @@ import Testing
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
         #expect(answer.status == status, "\(file)", sourceLocation: sourceLocation)
-        let losses = try JSONDifference().losses(from: Released.data(file), to: Data(answer.bytes))
+        let losses = try JSONDifference(varying: ["idleSeconds"])
+            .losses(from: Released.data(file), to: Data(answer.bytes))
         #expect(losses.isEmpty, "\(file): \(losses)", sourceLocation: sourceLocation)
     }
 
@@ -101,16 +102,17 @@ import Testing
         try two.stop()
     }
 
-    @Test func `a released journal has the members that died, and their history`() throws {
-        let journal = try ReleasedJournal("journal-v3")
+    @Test(arguments: formats.dropFirst(2))
+    func `a released journal has the members that died, and their history`(format: String) throws {
+        let journal = try ReleasedJournal(format)
         let node = try NodeProcess("one", ["--data-dir", journal.path])
-        try Self.expectSame(node.ask("GET /history"), as: "journal-v3/history.json")
+        try Self.expectSame(node.ask("GET /history"), as: "\(format)/history.json")
         let former = try node.ask("GET /members/two").decoded(Former.self)
         #expect(
             former
                 == (try JSONDecoder().decode(
                     Former.self,
-                    from: Released.data("journal-v3/member.json")
+                    from: Released.data("\(format)/member.json")
                 ))
         )
         #expect(former.state == "dead" && former.cause == "process-ended")

@@ -215,6 +215,12 @@ import Testing
         }
     }
 
+    @Test func `today's node and a released one add up each other's traffic`() async throws {
+        try await MixedCluster.run("traffic", of: "pingd.traffic") { cluster in
+            try Self.expect(cluster.caller.ask("GET /traffic"), has: #"{"services":[]}"#)
+        }
+    }
+
     /// `FormTests` have the bytes of trials, whose numbers differ with each measurement.
     @Test func `today's node tests its links for a released one`() async throws {
         let node = try NodeProcess("one")

@@ -190,3 +190,41 @@ observe-tls-ca: FOLDER/tls/ca.pem
 observe-tls-cert: FOLDER/tls/n.pem
 observe-tls-key: FOLDER/tls/n.pem
 observe-tls-server-name: n
+---
+reader-timeout: 2h
+proxy-streams: 1000
+service: ["api=http://127.0.0.1:3000", "api/canary=http://127.0.0.1:3001", "db=tcp://127.0.0.1:5432"]
+service-check: api=/healthz
+service-weight: api/canary=5
+service-tags: api=v2
+service-connections: api=4
+service-check-host: api=example.com
+service-check-status: api=200-299
+service-check-command: db=true
+service-check-timeout: 3s
+service-register: 127.0.0.1/32
+service-allow: db=tag:role=app
+forward: 127.0.0.1:21432=db
+forward-insecure: true
+shutdown-timeout: 20s
+detours: never
+no-lane-relay: true
+access-log: stdout
+---
+public-listen: ["127.0.0.1:0", "https://127.0.0.1:0"]
+publish: ["example.com=web", "example.com/api=api", "*.example.com=web"]
+public-cert: FOLDER/tls/n.pem
+public-acme-webroot: FOLDER
+public-acme-peer: http://gw2.example.com
+public-trusted-proxy: ["10.0.0.0/8", "unix"]
+public-ready-path: /ready
+public-shutdown-delay: 5s
+public-max-connections: 100
+public-max-connections-per-address: 0
+public-idle-timeout: 30s
+public-buffer: 1GiB
+---
+forward: {21432: db}
+public-listen: 127.0.0.1:0
+publish: {example.com: web}
+detours: auto

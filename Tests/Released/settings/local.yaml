@@ -1,3 +1,4 @@
+access-log:
 advertise:
 awareness-max-multiplier: 8
 bind: 0.0.0.0:7946
@@ -8,11 +9,14 @@ delegate-protocol-max: 0
 delegate-protocol-min: 0
 delegate-protocol-version: 0
 delivery-attempts: 5
+detours: auto
 disable-tcp-pings-for-node:
 disable-tcp-pings: false
 discover:
 dns-domain: pingd
 dns:
+forward-insecure: false
+forward:
 gossip-interval: 100ms
 gossip-nodes: 3
 gossip-to-the-dead-time: 15s
@@ -54,6 +58,7 @@ meta:
 name: node1
 no-compression: false
 no-crash-detection: false
+no-lane-relay: false
 no-lanes: false
 no-pong: false
 no-verify-incoming: false
@@ -75,8 +80,22 @@ proxy-keep-host: false
 proxy-listen:
 proxy-methods:
 proxy-path:
+proxy-streams: 16384
 proxy-timeout: 1m
+public-acme-peer:
+public-acme-webroot:
+public-buffer: 4294967296
+public-cert:
+public-idle-timeout: 75s
+public-listen:
+public-max-connections-per-address: 1000
+public-max-connections: 30000
+public-ready-path:
+public-shutdown-delay: 10s
+public-trusted-proxy:
+publish:
 push-pull-interval: 15s
+reader-timeout: 24h
 receive-buffer-bytes: 2097152
 reconnect-timeout: 24h
 relay-broadcasts: false
@@ -84,10 +103,20 @@ require-node-names: false
 retransmit-mult: 2
 send-buffer-bytes:
 serf: false
+service-allow:
+service-check-command:
+service-check-host:
 service-check-interval: 1s
+service-check-status:
+service-check-timeout: 2s
 service-check:
+service-connections:
 service-domain:
+service-register:
+service-tags:
+service-weight:
 service:
+shutdown-timeout: 5s
 skip-inbound-label-check: false
 suspicion-max-timeout-mult: 6
 suspicion-mult: 3
