@@ -103,7 +103,16 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("Findings", "GatewayAPI", "TextForms"),
         module("DNS", "TextForms"),
         module("ServiceRouting", "Determinism", "TextForms"),
-        module("Journal", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms", deque),
+        module(
+            "Journal",
+            "CLinux",
+            "CSQLite",
+            "Reactor",
+            "Counting",
+            "Determinism",
+            "TextForms",
+            deque
+        ),
         // The layers of the API; each uses only earlier ones.
         .target(
             name: "GatewayRequests",

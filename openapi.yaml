@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.4.0-dev
+  version: 0.5.0-dev
   summary: An HTTP API to a gossip cluster, served by one of its members.
   description: |
     `pingd` is a full member of a cluster that uses HashiCorp's memberlist protocol. This API shows
@@ -367,14 +367,53 @@ paths:
         '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /members/{name}/forget/preview:
+    get:
+      operationId: previewForget
+      summary: The durable messages that forgetting a member would cancel
+      description: >-
+        Asks every pingd node. It changes nothing, and needs the permission `operate`, as
+        forgetting does.
+      tags: [cluster]
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: The member's name, percent-encoded, without control characters.
+          schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
+          example: node2
+        - name: timeout
+          in: query
+          description: How long to wait for the other members. The default is `5s`.
+          schema: { $ref: '#/components/schemas/SendTimeout' }
+          example: 5s
+      responses:
+        '200':
+          description: What waits for the member.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ForgetPreview' }
+              example: { name: node2, outboxes: [{ node: node1, cancelled: 2, kept: 40 }], notKnown: [] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409':
+          description: '`member-alive`: the member is alive or suspect.'
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /members/{name}/forget:
     post:
       operationId: forgetMember
       summary: Removes a dead member from the lists
       description: |
         Removes a member that died or left from the lists of this node and of every other pingd
-        node. They also stop looking for it, and cancel the durable messages that wait for it. If
-        the member comes back, it is a member as before.
+        node. They also stop looking for it, and cancel the durable messages that wait for it,
+        except those that follow their key. If the member comes back, it is a member as before.
 
         In a Serf cluster (`--serf`), Serf's agents forget it too, as after
         `serf force-leave -prune`. Other memberlist programs forget dead members by themselves.
@@ -1170,8 +1209,8 @@ paths:
       operationId: listDeadLetters
       summary: 'Dead letters: messages that a consumer never acknowledged'
       description: >-
-        The oldest come first. The node keeps 10,000, at most 64 MiB. To continue, set `after` to
-        the last `number`. A response ends early with the message that brings its payloads to 1 MiB.
+        The oldest come first. They stay until they are retried or discarded. To continue, set `after`
+        to the last `number`. A response ends early with the message that brings its payloads to 1 MiB.
       tags: [messages]
       parameters:
         - name: consumer
@@ -1196,6 +1235,93 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '409': { $ref: '#/components/responses/NoJournal' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /messages/retry:
+    post:
+      operationId: retryDeadLetters
+      summary: Give a consumer its dead letters back
+      description: >-
+        The consumer gets the messages again, under their numbers and with all attempts. A letter
+        stays if the inbox has no room, or if the consumer is deleted or has other topics now.
+        A request works for 10 s at most; repeat it with the `through` of its response while `done`
+        and `left` are above 0.
+      tags: [messages]
+      parameters:
+        - name: consumer
+          in: query
+          required: true
+          description: The consumer whose dead letters are meant.
+          schema: { $ref: '#/components/schemas/ConsumerName' }
+          example: mailer
+        - name: after
+          in: query
+          description: Only dead letters with a higher number.
+          schema: { $ref: '#/components/schemas/SequenceNumber' }
+        - name: through
+          in: query
+          description: Only dead letters up to this number; without it, up to the newest.
+          schema: { $ref: '#/components/schemas/SequenceNumber' }
+        - name: dryRun
+          in: query
+          description: Only count the letters, in `left`.
+          schema: { type: boolean }
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/BulkResult' }
+              example: { consumer: mailer, done: 1200, left: 0, through: 1200 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/NoJournal' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /messages/discard:
+    post:
+      operationId: discardDeadLetters
+      summary: Delete a consumer's dead letters
+      description: >-
+        The letters cannot be brought back.
+        A request works for 10 s at most; repeat it with the `through` of its response while `done`
+        and `left` are above 0.
+      tags: [messages]
+      parameters:
+        - name: consumer
+          in: query
+          required: true
+          description: The consumer whose dead letters are meant.
+          schema: { $ref: '#/components/schemas/ConsumerName' }
+          example: mailer
+        - name: after
+          in: query
+          description: Only dead letters with a higher number.
+          schema: { $ref: '#/components/schemas/SequenceNumber' }
+        - name: through
+          in: query
+          description: Only dead letters up to this number; without it, up to the newest.
+          schema: { $ref: '#/components/schemas/SequenceNumber' }
+        - name: dryRun
+          in: query
+          description: Only count the letters, in `left`.
+          schema: { type: boolean }
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/BulkResult' }
+              example: { consumer: mailer, done: 1200, left: 0, through: 1200 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/NoJournal' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
@@ -1313,11 +1439,46 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /consumers/{name}/preview:
+    get:
+      operationId: previewConsumerDeletion
+      summary: What deleting a consumer would do
+      description: It changes nothing, and needs the permission `operate`, as the deletion does.
+      tags: [messages]
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: The consumer's name.
+          schema: { $ref: '#/components/schemas/ConsumerName' }
+          example: mailer
+      responses:
+        '200':
+          description: The messages that would be given up, kept and repeated.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ConsumerPreview' }
+              example: { name: mailer, discarded: 2, kept: 40, repeated: 500, inUse: false }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '404':
+          description: '`unknown-consumer`: no consumer has this name.'
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '409': { $ref: '#/components/responses/NoJournal' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /consumers/{name}:
     delete:
       operationId: forgetConsumer
       summary: Delete a consumer and its leases
-      description: The inbox no longer keeps messages for it. Its dead letters stay.
+      description: >-
+        The inbox no longer keeps messages for it. Its dead letters stay. A later consumer of this
+        name begins with the oldest stored message, but a worker that still runs goes on where it
+        was.
       tags: [messages]
       parameters:
         - name: name
@@ -3304,6 +3465,25 @@ paths:
         '503': { $ref: '#/components/responses/NodeUnavailable' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /leave/preview:
+    get:
+      operationId: previewLeave
+      summary: The messages that a leave would strand
+      description: It changes nothing, and needs the permission `operate`, as the leave does.
+      tags: [cluster]
+      responses:
+        '200':
+          description: What only this node's disk has; all 0 without `--data-dir`.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Stranded' }
+              example: { inbox: 17, deadLetters: 0, outbox: 3 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /leave:
     post:
       operationId: leave
@@ -3313,6 +3493,7 @@ paths:
         after `timeout`; then `told` is false. It finishes open requests and exits with code 0.
         Further requests meanwhile get the same response. A leave cannot be cancelled.
         With `--public-ready-path`, that path fails first, for half of `timeout` at most.
+        `stranded` counts the messages that stay on its disk; it is absent if the disk fails.
       tags: [cluster]
       parameters:
         - name: timeout
@@ -3331,6 +3512,7 @@ paths:
                 properties:
                   left: { type: boolean, description: Always true. }
                   told: { type: boolean, description: Whether the other members were told in time. }
+                  stranded: { $ref: '#/components/schemas/Stranded' }
               example: { left: true, told: true }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -5201,7 +5383,7 @@ components:
                 minimum: 0
                 description: >-
                   Messages that were deleted before the consumer had acknowledged them, since it was
-                  created. Dead letters count if they were deleted for lack of room; pings do not.
+                  created. Those that found no room among the dead letters count; pings do not.
               topics:
                 type: array
                 items: { $ref: '#/components/schemas/Topic' }
@@ -5223,6 +5405,89 @@ components:
           type: array
           description: The members for which messages wait, sorted by name.
           items: { $ref: '#/components/schemas/OutboxRecipient' }
+        following:
+          type: integer
+          minimum: 0
+          description: With `to`, the copies that follow their key.
+        followingBytes: { type: integer, format: int64, minimum: 0, description: Their size. }
+
+    Stranded:
+      type: object
+      required: [inbox, deadLetters, outbox]
+      properties:
+        inbox:
+          type: integer
+          minimum: 0
+          description: Messages that wait for a reader. One that was read counts for each consumer that needs it.
+        deadLetters: { type: integer, minimum: 0 }
+        outbox:
+          type: integer
+          minimum: 0
+          description: Copies of durable messages that wait for their recipient.
+
+    ForgetPreview:
+      type: object
+      required: [name, outboxes, notKnown]
+      properties:
+        name: { type: string }
+        outboxes:
+          type: array
+          description: The nodes at which durable messages wait for the member, sorted by name.
+          items: { $ref: '#/components/schemas/ForgetPreviewOutbox' }
+        notKnown:
+          type: array
+          description: The nodes that have not told what waits there.
+          items: { type: string }
+
+    ForgetPreviewOutbox:
+      type: object
+      required: [node, cancelled, kept]
+      properties:
+        node: { type: string }
+        cancelled:
+          type: integer
+          minimum: 0
+          description: Messages that the node would delete.
+        kept:
+          type: integer
+          minimum: 0
+          description: Messages that follow their key, and go on waiting for another owner.
+
+    ConsumerPreview:
+      type: object
+      required: [name, discarded, kept, repeated, inUse]
+      properties:
+        name: { type: string }
+        discarded:
+          type: integer
+          minimum: 0
+          description: Messages that it has not acknowledged, and that would not be kept for it.
+        kept:
+          type: integer
+          minimum: 0
+          description: Durable messages that no reader has fetched; they go on waiting.
+        repeated:
+          type: integer
+          minimum: 0
+          description: Stored messages that it has passed, and that a later consumer of its name would get.
+        inUse:
+          type: boolean
+          description: Whether a worker runs under this name; that worker would repeat nothing.
+
+    BulkResult:
+      type: object
+      required: [consumer, done, left, through]
+      properties:
+        consumer: { type: string }
+        done:
+          type: integer
+          minimum: 0
+          description: The dead letters that were retried or discarded.
+        left:
+          type: integer
+          minimum: 0
+          description: The selected letters that are still dead letters.
+        through: { type: integer, format: int64, minimum: 0, description: The highest selected number. }
 
     OutboxRecipient:
       type: object

@@ -42,6 +42,7 @@ CALLS = {
         ({"body": {"to": ["node2"], "text": "kept", "durable": True, "ttl": "1m"}}, 202),
     ],
     "forgetMember": [({}, 409)],
+    "previewForget": [({}, 409)],
     "getInstance": [({"id": "default"}, 200)],
     "getOwner": [({}, 200), ({"count": 2, "service": "api"}, 200)],
     "callMethod": [({"method": "echo"}, 200), ({"member": "*", "method": "echo", "owner": "a"}, 200)],

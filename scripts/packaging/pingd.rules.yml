@@ -258,8 +258,8 @@ groups:
         annotations:
           summary: The inbox of {{ $labels.instance }} is full
           description: >-
-            Durable messages wait at their senders. Start the node's readers: after reader-timeout
-            (24 h) without a request, their oldest messages are deleted.
+            Durable messages wait at their senders. Start the node's readers, and retry or discard
+            its dead letters.
 
       - alert: PingdConsumerStuck
         expr: pingd_consumers_stuck > 0

@@ -50,6 +50,9 @@ package struct Assessment: Sendable {
         let rules: MemberRules = MemberRules(members: members)
         // A node explains each absence with its own links.
         if facts.viewpoint == .outside { findings += rules.absences(beside: findings) }
+        if case .known(let node) = facts.node {
+            findings = rules.namingSuccessors(in: findings, outbox: node.storage?.outbox ?? [])
+        }
         if let joins = value(of: facts.unansweredJoins) { unchecked += rules.gaps(in: joins) }
         if let returns = value(of: facts.refusedReturns) {
             let judged: (findings: [FindingBody], unchecked: [String]) = rules.judge(returns)

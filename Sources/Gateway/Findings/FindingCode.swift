@@ -52,6 +52,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case addressLost = "address-lost"
     case nameDelaysAlerts = "name-delays-alerts"
     case journalFailing = "journal-failing"
+    case journalOfOtherMember = "journal-of-other-member"
+    case journalRestored = "journal-restored"
     case reloadFailed = "reload-failed"
     case accessLogFailing = "access-log-failing"
     case consumerBehind = "consumer-behind"
@@ -183,6 +185,7 @@ extension FindingCode {
         case .addressLost: Row(.error)
         case .nameDelaysAlerts: Row(.warning)
         case .journalFailing: Row(.error)
+        case .journalOfOtherMember, .journalRestored: Row(.warning)
         case .reloadFailed, .accessLogFailing: Row(.warning)
         case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)

@@ -30,6 +30,35 @@ struct MemberRules: Sendable {
         }
     }
 
+    /// Corrects the findings about dead members whose address a living member has now.
+    ///
+    /// What a probe finds at that address says nothing about the dead member.
+    func namingSuccessors(in findings: [FindingBody], outbox: [StorageFacts.Recipient])
+        -> [FindingBody]
+    {
+        let dead = members.filter { $0.state == .dead }
+        guard !dead.isEmpty else { return findings }
+        let living = Dictionary(grouping: members.filter { $0.state == .alive }, by: \.address)
+        let addresses = Dictionary(dead.map { ($0.name, $0.address) }) { first, _ in first }
+        return findings.map { finding in
+            guard let name = finding.member, let address = addresses[name],
+                let there = living[address], there.count == 1
+            else { return finding }
+            let successor = there[0].name
+            var finding = finding
+            finding.summary = "\(name) is dead, and \(successor) has its address \(address) now."
+            finding.advice =
+                "If \(successor) is the same machine, start it with "
+                + "\(ShellWord.option("--name", name)); otherwise remove \(name) with "
+                + "pingctl forget."
+            finding.evidence = outbox.filter { $0.name == name }.map { waiting in
+                let messages = counted(waiting.messages, "durable message", "durable messages")
+                return "This node keeps \(messages) for \(name)."
+            }
+            return finding
+        }
+    }
+
     /// Names the join addresses that have never answered, unless a member is or was there.
     func gaps(in joins: [String: String]) -> [String] {
         guard !joins.isEmpty else { return [] }

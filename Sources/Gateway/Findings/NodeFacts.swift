@@ -82,7 +82,8 @@ package struct StorageFacts: Sendable {
     )
     /// `isFilling`: the messages take more than half of the member's share of the outbox.
     package typealias Recipient = (
-        name: String, messages: Int, isFilling: Bool, timeLeft: Duration, reason: OutboxReason
+        name: String, messages: Int, isFilling: Bool, age: Duration, timeLeft: Duration,
+        reason: OutboxReason
     )
 
     /// Why messages cannot be stored.
@@ -104,6 +105,11 @@ package struct StorageFacts: Sendable {
     package var hasHadReader: Bool = true
     package var unreadLoss: Loss?
     package var outbox: [Recipient] = []
+    package var takeover: TakeoverFacts?
+    /// Whether a member has had messages of this node that the journal lacks.
+    package var isOutdated: Bool = false
+    /// Whether `readerTimeout` deletes durable messages too.
+    package var discardsAbandoned: Bool = false
     let readerTimeout: Duration
 
     package init(readerTimeout: Duration) { self.readerTimeout = readerTimeout }

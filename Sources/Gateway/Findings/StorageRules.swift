@@ -10,6 +10,8 @@ struct StorageRules {
     private static let idleTime: Duration = .seconds(3_600)
     /// The same at a node that has seen no reader since its start.
     private static let firstReaderTime: Duration = .seconds(60)
+    /// How long messages may wait for a member that is away; it may only be restarting.
+    private static let restartTime: Duration = .seconds(60)
     /// Members that get a finding of their own about the outbox.
     private static let shownRecipients: Int = 5
 
@@ -21,8 +23,9 @@ struct StorageRules {
     }
 
     var all: [FindingBody] {
-        [journal, losses, fullInbox, consumers, stuck, unread, deadLetters, outbox, expired].flatMap
-        { $0 }
+        let takeover = TakeoverRules(stored: stored, node: node.name).findings
+        let inbox = [losses, fullInbox, consumers, stuck, unread, deadLetters].flatMap { $0 }
+        return journal + takeover + inbox + outbox + expired
     }
 
     private var journal: [FindingBody] {
@@ -81,6 +84,7 @@ struct StorageRules {
                 "The inbox of \(node.name) is full: \(stored.backlog) messages wait for "
                     + "their reader, and further durable ones wait at their senders.",
                 advice: "Start more readers; pingctl consumers shows which consumer is behind."
+                    + (stored.deadLetters > 0 ? " Dead letters take room too." : "")
             )
         ]
     }
@@ -136,7 +140,9 @@ struct StorageRules {
                 "\(node.name) keeps \(Self.text(topic.messages, "durable message"))\(subject) for "
                     + "a reader.",
                 advice: "Start their reader, or send them only to members that have one. "
-                    + rule(after: topic.idle),
+                    + (stored.discardsAbandoned
+                        ? rule(after: topic.idle)
+                        : "They hold up senders once they fill the inbox."),
                 evidence: ["No reader has fetched one for \(Self.text(topic.idle))."]
             )
         }
@@ -151,7 +157,8 @@ struct StorageRules {
         let left = stored.readerTimeout - idle
         let time =
             left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
-        return "\(time), a full inbox deletes these messages (reader-timeout)."
+        let which = stored.discardsAbandoned ? "these messages" : "those that are not durable"
+        return "\(time), a full inbox deletes \(which) (reader-timeout)."
     }
 
     private static func text(_ count: some BinaryInteger, _ noun: String = "message") -> String {
@@ -170,10 +177,10 @@ struct StorageRules {
             FindingBody(
                 .deadLetters,
                 of: node.name,
-                "\(node.name) has \(stored.deadLetters) dead letters: messages that a consumer "
-                    + "never acknowledged.",
-                advice: "See pingctl consumers dead. Process them with pingctl consume --dead, or "
-                    + "delete them with pingctl consumers discard."
+                "\(node.name) has \(Self.text(stored.deadLetters, "dead letter")): messages that a "
+                    + "consumer never acknowledged.",
+                advice: "See pingctl consumers dead. Give them back with pingctl consumers retry, "
+                    + "or delete them with pingctl consumers discard."
             )
         ]
     }
@@ -184,7 +191,10 @@ struct StorageRules {
         let largest: [StorageFacts.Recipient] = stored.outbox.sorted { $0.messages > $1.messages }
         let findings: [FindingBody] = largest.compactMap { recipient in
             let (isFilling, reason): (Bool, OutboxReason) = (recipient.isFilling, recipient.reason)
-            guard isFilling || reason == .inboxFull || reason == .notConfirmed else { return nil }
+            let isStranded = reason == .memberAway && recipient.age >= Self.restartTime
+            guard isFilling || isStranded || reason == .inboxFull || reason == .notConfirmed else {
+                return nil
+            }
             return FindingBody(
                 isFilling ? .outboxFilling : .outboxBlocked,
                 of: node.name,
@@ -202,7 +212,9 @@ struct StorageRules {
 
     private static func advice(_ reason: OutboxReason, for member: String) -> String {
         switch reason {
-        case .memberAway: "Bring the member back, or cancel them with pingctl outbox cancel."
+        case .memberAway:
+            "Bring the member back, or cancel them with pingctl outbox cancel. Those that follow "
+                + "their key need only another candidate."
         case .sending: "Send less; pingctl outbox shows whether they get fewer."
         case .inboxFull, .notConfirmed: "Ask that member why: pingctl status --node \(member)."
         }
@@ -215,8 +227,9 @@ struct StorageRules {
             FindingBody(
                 .messagesExpired,
                 of: node.name,
-                "\(count) durable messages expired at \(node.name) \(NodeRules.recently(node)), "
-                    + "before their recipients had confirmed them.",
+                "\(Self.text(count, "durable message")) expired at \(node.name) "
+                    + "\(NodeRules.recently(node)), before a recipient had confirmed "
+                    + (count == 1 ? "it." : "them."),
                 advice: "See pingctl outbox for what still waits; give later messages a longer ttl."
             )
         ]

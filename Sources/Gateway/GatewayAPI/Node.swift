@@ -140,8 +140,13 @@ package struct LeaveBody: APIBody {
     package var left = true
     /// Whether the other members were told in time.
     package var told: Bool
+    /// What stays on the node's disk; `nil` if the journal has not told, and up to 0.4.0.
+    package var stranded: StrandedBody?
 
-    package init(told: Bool) { self.told = told }
+    package init(told: Bool, stranded: StrandedBody? = nil) {
+        self.told = told
+        self.stranded = stranded
+    }
 }
 
 /// The answer of `/keys`: the gossip keyring by the names of its keys.
@@ -191,5 +196,5 @@ package struct MetaBody: Decodable, Equatable, Sendable {
 
 /// The version that `pingd` and `pingctl` of one build say of themselves.
 package enum ProgramVersion {
-    package static let text = "0.4.0-dev"
+    package static let text = "0.5.0-dev"
 }

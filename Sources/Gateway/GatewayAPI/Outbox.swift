@@ -34,6 +34,9 @@ package struct OutboxBody: APIBody {
     package var bytes: Int
     /// Sorted by name.
     package var recipients: [Recipient]
+    /// With `to`: the copies that follow their key. `nil` from a node up to 0.4.0.
+    package var following: Int?
+    package var followingBytes: Int?
 
     package init(messages: Int, bytes: Int, recipients: [Recipient]) {
         (self.messages, self.bytes, self.recipients) = (messages, bytes, recipients)

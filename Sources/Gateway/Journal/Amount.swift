@@ -31,7 +31,7 @@ package struct Amount: Equatable, Sendable {
     package static func -= (a: inout Amount, b: Amount) { a = a - b }
 
     /// The higher number of messages, and the higher number of bytes.
-    static func max(_ a: Amount, _ b: Amount) -> Amount {
+    package static func max(_ a: Amount, _ b: Amount) -> Amount {
         Amount(messages: Swift.max(a.messages, b.messages), bytes: Swift.max(a.bytes, b.bytes))
     }
 }

@@ -11,10 +11,14 @@ package struct JournalLimits: Equatable, Sendable {
     package var inbox: Amount { Amount(messages: inboxMessages, bytes: inboxBytes) }
     /// What stays of the durable messages that are owed to no reader, and as much of the others.
     package var recent: Amount = Amount(messages: 10_000, bytes: 64 << 20)
+    /// What stays of those durable messages while the disk is short of room.
+    package var lastPage: Amount = Amount(messages: 1_000, bytes: 2 << 20)
     /// How long a full inbox waits for a reader that is away, before it deletes its messages.
     package var readerTimeout: Duration = .seconds(24 * 60 * 60)
-    /// Pings and pongs, which have room of their own in the inbox.
-    var pings: Amount {
+    /// Whether `readerTimeout` deletes durable messages too, which only an operator may decide.
+    package var discardsAbandoned: Bool = false
+    /// Transient messages, which have room of their own in the inbox.
+    var transient: Amount {
         Amount(messages: min(inboxMessages, 10_000), bytes: min(inboxBytes, 4 << 20))
     }
 
@@ -24,10 +28,8 @@ package struct JournalLimits: Equatable, Sendable {
     package var leasesPerConsumer = 10_000
     /// How often a message is leased to a consumer before it becomes a dead letter.
     package var deliveryAttempts = 5
-    /// Dead letters of all consumers together; above it the oldest are deleted.
-    package var deadLetters = 10_000
-    /// Bytes of the dead letters; above it the oldest are deleted.
-    package var deadLetterBytes = 64 * 1024 * 1024
+    /// The room that dead letters have for themselves; beyond it they take that of the inbox.
+    package var deadLetters: Amount = Amount(messages: 10_000, bytes: 64 << 20)
 
     /// Streams of all peers whose position is stored; above it those silent longest are deleted.
     package var streams = 65_536

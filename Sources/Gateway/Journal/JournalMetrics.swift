@@ -17,6 +17,9 @@ extension JournalStatistics {
             $0.backlog.total.messages
         },
         .gauge("inbox_owed_bytes", "Bytes of those messages.") { $0.backlog.total.bytes },
+        .gauge("inbox_dead_letters", "Dead letters that wait to be retried or discarded.") {
+            $0.deadLetters
+        },
         .counter(
             "inbox_owed_lost_messages",
             "Messages that were deleted while they waited for a reader.",

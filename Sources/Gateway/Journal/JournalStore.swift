@@ -15,6 +15,8 @@ package final class JournalStore: Sendable {
     package let path: String
 
     package let limits: JournalLimits
+    /// What this opening has noticed, if the journal is another member's or a copy.
+    package let takeover: Takeover?
     private let clock: @Sendable () -> ClockReading
     let queue: JournalQueue
     private let remote: LoopRemote
@@ -25,12 +27,14 @@ package final class JournalStore: Sendable {
     /// Blocks while it reads the disk, so call it when the program starts.
     ///
     /// - `directory`: created with mode 0700 if it does not exist; its parent must exist.
+    /// - `member`: the name of the node.
     /// - `identity`: a new random number, for the identity of this opening (`OutboxIdentity`).
     /// - `firstSequence`: the number of the first message of a new journal's inbox. A restored
     ///   backup goes on there too, so it must be above every number of an earlier run.
     /// - `clock`: reads the machine's clocks.
     package init(
         directory: String,
+        member: String,
         limits: JournalLimits = JournalLimits(),
         identity: UInt64,
         firstSequence: UInt64 = 1,
@@ -39,9 +43,10 @@ package final class JournalStore: Sendable {
         let file = try JournalFile(directory: directory, limits: limits)
         let now = clock()
         let fresh = JournalState(identity: identity, firstSequence: firstSequence, wall: now.wall)
-        let (state, run) = try file.prepare(fresh: fresh, at: now)
+        let start = try file.prepare(for: member, fresh: fresh, at: now)
         let limits = limits.fitted(toDisk: file.bytes + DiskSpace(at: directory).free)
         path = file.path
+        takeover = start.takeover
         self.limits = limits
         self.clock = clock
         queue = JournalQueue(limits: limits)
@@ -49,7 +54,7 @@ package final class JournalStore: Sendable {
         do throws(Errno) {
             remote = try LoopThread.start(name: "journal") { [queue] loop in
                 guard let file = handover.take() else { return }
-                loop.resident = Writer(file, state, run: run, queue: queue, limits: limits)
+                loop.resident = Writer(file, start, queue: queue, limits: limits)
             }
         } catch {
             throw .system(error)
@@ -92,6 +97,21 @@ package final class JournalStore: Sendable {
             perform(operation) { continuation.resume(returning: $0) }
         }
         return try result.get()
+    }
+
+    /// The same, but `nil` if the operation fails or takes longer: the disk may hang.
+    package func perform<Answer>(_ operation: JournalOperation<Answer>, within timeout: Duration)
+        async -> Answer?
+    {
+        let (answers, continuation) = AsyncStream<Answer?>.makeStream()
+        perform(operation) { continuation.yield(try? $0.get()) }
+        let timer = Task {
+            try await Task.sleep(for: timeout)
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        for await answer in answers { return answer }
+        return nil
     }
 
     /// Runs `body` on the journal's thread after a while, unless the journal is closed by then.
@@ -164,17 +184,17 @@ package struct JournalStatistics: Equatable, Sendable {
     package var inboxFirst: UInt64 = 1
     /// The number of the next message of the inbox.
     package var inboxNext: UInt64 = 1
-    /// The inbox without pings and pongs.
+    /// The inbox without transient messages.
     package var messages = InboxRoom()
-    /// The pings and pongs of the inbox.
-    package var pings = InboxRoom()
+    /// The transient messages of the inbox.
+    package var transient = InboxRoom()
     /// The part of `messages` that is owed to readers.
     package var backlog: Backlog = Backlog()
     /// The sum of `ConsumerStatus.lost`, deleted consumers included.
     package var consumersLost: UInt64 = 0
-    package var inboxMessages: Int { messages.messages + pings.messages }
-    package var inboxBytes: Int { messages.bytes + pings.bytes }
-    package var inboxForgotten: UInt64 { messages.forgotten + pings.forgotten }
+    package var inboxMessages: Int { messages.messages + transient.messages }
+    package var inboxBytes: Int { messages.bytes + transient.bytes }
+    package var inboxForgotten: UInt64 { messages.forgotten + transient.forgotten }
     package var outboxMessages = 0
     package var outboxBytes = 0
     /// The number of the next message of the outbox.
@@ -183,6 +203,8 @@ package struct JournalStatistics: Equatable, Sendable {
     package var outboxIdentity: UInt64 = 0
     package var keys = 0
     package var deadLetters = 0
+    /// The number of the next dead letter.
+    package var deadLetterNext: UInt64 = 1
     package var streams = 0
     package var members = 0
 }
@@ -229,6 +251,8 @@ struct JournalTransaction {
     /// A claim of an earlier run was interrupted.
     let run: UInt64
     var state: JournalState
+    /// Bytes of messages that the disk still takes, besides those that the transaction receives.
+    var diskRoom: Int = .max
 
     /// The journal's time.
     var now: Int64 { state.clock.time }

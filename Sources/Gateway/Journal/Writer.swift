@@ -19,16 +19,15 @@ final class Writer {
 
     init(
         _ file: consuming JournalFile,
-        _ state: JournalState,
-        run: UInt64,
+        _ start: JournalFile.Start,
         queue: JournalQueue,
         limits: JournalLimits
     ) {
         place = file.place
         self.file = file
-        self.state = state
-        savedClock = state.clock
-        self.run = run
+        state = start.state
+        savedClock = start.state.clock
+        run = start.run
         self.queue = queue
         self.limits = limits
         publish()
@@ -65,7 +64,13 @@ final class Writer {
         if let trouble, !trouble.canGoOn { return refuse(batch, trouble) }
         let isWriting = batch.contains(where: \.isWriting)
         let adding = batch.filter(\.isAdding)
-        if isWriting, !makeRoom(for: adding.reduce(0) { $0 + $1.bytes }), !adding.isEmpty {
+        let bytes = adding.reduce(0) { $0 + $1.bytes }
+        let room = isWriting ? makeRoom(for: bytes) : 0
+        if room < bytes, !adding.isEmpty {
+            // Frees pages for the next attempt. A failure is the one that is reported anyway.
+            if state.backlog.fetched.exceeds(limits.lastPage), (try? requirePlace()) != nil {
+                _ = try? transact([], isWriting: true, diskRoom: room)
+            }
             trouble = .diskFull(file: file.path)
             queue.backups.interrupt()
             refuse(adding, .diskFull(file: file.path))
@@ -79,7 +84,7 @@ final class Writer {
                 try requirePlace()
                 try boundLog()
             }
-            let completions = try transact(batch, isWriting: isWriting)
+            let completions = try transact(batch, isWriting: isWriting, diskRoom: room - bytes)
             if isWriting { trouble = nil }
             publish(answered: batch.count, committed: isWriting)
             for completion in completions { completion() }
@@ -103,7 +108,8 @@ final class Writer {
     /// - Returns: completions that report the answers, which are on the disk now.
     private func transact(
         _ batch: [QueuedOperation],
-        isWriting: Bool
+        isWriting: Bool,
+        diskRoom: Int = .max
     ) throws(JournalError) -> [QueuedOperation.Completion] {
         try file.access { connection throws(StorageFailure) in
             try connection.begin(writing: isWriting)
@@ -111,7 +117,8 @@ final class Writer {
                 connection: connection,
                 limits: limits,
                 run: run,
-                state: state
+                state: state,
+                diskRoom: diskRoom
             )
             var completions: [QueuedOperation.Completion] = []
             completions.reserveCapacity(batch.count)
@@ -134,13 +141,13 @@ final class Writer {
     func check() throws(JournalError) {
         if let trouble, !trouble.canGoOn { throw trouble }
         try requirePlace()
-        guard makeRoom(for: 0) else { throw .diskFull(file: file.path) }
+        guard makeRoom(for: 0) >= 0 else { throw .diskFull(file: file.path) }
         guard trouble != nil else { return }
         _ = try transact([], isWriting: true)
         trouble = nil
     }
 
-    private func makeRoom(for bytes: Int) -> Bool {
+    private func makeRoom(for bytes: Int) -> Int {
         file.makeRoom(for: bytes, isCopying: queue.backups.isCopying)
     }
 
@@ -173,7 +180,7 @@ final class Writer {
             statistics.inboxFirst = state.inboxFirst
             statistics.inboxNext = state.inboxNext
             statistics.messages = state.messages
-            statistics.pings = state.pings
+            statistics.transient = state.transient
             statistics.backlog = state.backlog
             statistics.consumersLost = state.consumers.reduce(state.backlog.formerConsumersLost) {
                 $0 + $1.lost
@@ -183,7 +190,8 @@ final class Writer {
             statistics.outboxNext = state.outboxNext
             statistics.outboxIdentity = state.identity
             statistics.keys = state.keys
-            statistics.deadLetters = state.deadLetters
+            statistics.deadLetters = state.deadLetters.messages
+            statistics.deadLetterNext = state.deadLetterNext
             statistics.streams = state.streams
             statistics.members = state.members
         }

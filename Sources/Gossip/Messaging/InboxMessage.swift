@@ -19,9 +19,9 @@ package struct InboxMessage: Equatable, Sendable {
         let isPing: Bool
         let size: Int
 
-        init(_ fields: consuming Fields) {
+        init(_ fields: consuming Fields, mayBePing: Bool) {
             self.fields = fields
-            let key: String? = self.fields.topic == nil ? self.fields.pingPong?.key : nil
+            let key = mayBePing && self.fields.topic == nil ? self.fields.pingPong?.key : nil
             isPing = key.map { $0 == "ping" || $0 == "pong" } ?? false
             let names: Int =
                 (self.fields.sender?.utf8.count ?? 0) + (self.fields.topic?.utf8.count ?? 0)
@@ -31,12 +31,14 @@ package struct InboxMessage: Equatable, Sendable {
 
     private let storage: Storage
 
+    /// - `mayBePing`: false for a durable message, which is an application's whatever it says.
     package init(
         receivedAtUnixMilliseconds: Int64,
         sender: String?,
         carrier: MessageCarrier,
         payload: [UInt8],
-        topic: String? = nil
+        topic: String? = nil,
+        mayBePing: Bool = true
     ) {
         self.init(
             receivedAtUnixMilliseconds: receivedAtUnixMilliseconds,
@@ -44,7 +46,8 @@ package struct InboxMessage: Equatable, Sendable {
             carrier: carrier,
             payload: payload,
             topic: topic,
-            decodedAs: PingPongMessage(payload: payload)
+            decodedAs: PingPongMessage(payload: payload),
+            mayBePing: mayBePing
         )
     }
 
@@ -55,7 +58,8 @@ package struct InboxMessage: Equatable, Sendable {
         carrier: MessageCarrier,
         payload: [UInt8],
         topic: String?,
-        decodedAs pingPong: PingPongMessage?
+        decodedAs pingPong: PingPongMessage?,
+        mayBePing: Bool = true
     ) {
         storage = Storage(
             Fields(
@@ -65,7 +69,8 @@ package struct InboxMessage: Equatable, Sendable {
                 payload: payload,
                 topic: topic,
                 pingPong: pingPong
-            )
+            ),
+            mayBePing: mayBePing
         )
     }
 

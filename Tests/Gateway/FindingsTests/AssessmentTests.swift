@@ -35,6 +35,28 @@ import Testing
         #expect(Assessment(facts).verdict == .unknown && Assessment(facts).unchecked == ["Why."])
     }
 
+    @Test func `messages for an absent member are reported, and so is the member at its address`() {
+        var storage = StorageFacts(readerTimeout: .seconds(60))
+        storage.outbox = [
+            ("old", 20, false, .seconds(5), .seconds(99), .memberAway),
+            ("forgotten", 3, false, .seconds(60), .seconds(99), .memberAway),
+        ]
+        var node = NodeFacts(name: "front")
+        node.storage = storage
+        var facts = ClusterFacts(from: .inside)
+        facts.node = .known(node)
+        facts.members = .known([
+            MemberFacts("old", at: "10.0.0.2:7946", .dead, since: 0),
+            MemberFacts("new", at: "10.0.0.2:7946", .alive, since: 0),
+        ])
+        facts.measured = [finding(.wrongAddress, "old", .error)]
+        let findings = Assessment(facts).findings
+        #expect(found(facts) == ["wrong-address old", "outbox-blocked front"])
+        #expect(findings[0].summary.contains("new has its address"))
+        #expect(findings[0].evidence == ["This node keeps 20 durable messages for old."])
+        #expect(findings[1].subject == "forgotten")
+    }
+
     @Test func `a cause hides its effects at the same member only, and errors come first`() {
         var facts = ClusterFacts(from: .inside)
         facts.measured = [

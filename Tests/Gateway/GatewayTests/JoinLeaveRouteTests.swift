@@ -117,7 +117,7 @@ import Testing
         try await ServedNode.run(hooks: hooks) { served in
             let answer = try served.ask("POST /leave")
             #expect(answer.status == 200)
-            #expect(answer.body == "{\"left\":true,\"told\":true}\n")
+            #expect(answer.body.hasPrefix(#"{"left":true,"told":true,"stranded":{"inbox":0,"#))
             try eventually { count.value == 1 }
             // Asked again it says the same.
             let again = try served.post("{}", to: "/leave?timeout=1s")
@@ -129,7 +129,7 @@ import Testing
         try await ServedNode.run { served in
             served.node.script.withLock { $0.leaveAnswer = .failure(.timedOut) }
             let late = try served.ask("POST /leave")
-            #expect(late.status == 200 && late.body == "{\"left\":true,\"told\":false}\n")
+            #expect(late.status == 200 && late.body.hasPrefix(#"{"left":true,"told":false,"#))
             served.node.script.withLock { $0.leaveAnswer = .failure(.stopped) }
             #expect(try served.ask("POST /leave").status == 503)
         }

@@ -208,6 +208,7 @@ import Wire
                 "/", "/openapi.yaml", "/healthz", "/readyz", "/self", "/status", "/doctor",
                 "/metrics", "/samples", "/backup", "/history", "/owner", "/sd/prometheus",
                 "/members", "/members/only", "/members/only/forget", "/services", "/services/only",
+                "/members/only/forget/preview",
             ]
         )
     }

@@ -127,6 +127,7 @@ final class DataFolder {
         change(&limits)
         return try JournalStore(
             directory: path + "/data",
+            member: "node1",
             limits: limits,
             identity: UInt64.random(in: 1...UInt64.max)
         )

@@ -20,8 +20,8 @@ struct Asking {
     private mutating func message() -> JournalMessage {
         let text = String(repeating: word(["a", "b", "c"]), count: below(120))
         var message = JournalMessage(text, from: below(4) == 0 ? nil : word(["alpha", "b\0eta"]))
-        message.isPing = below(4) == 0
-        message.topic = message.isPing ? nil : topics().first
+        message.isTransient = below(4) == 0
+        message.topic = message.isTransient ? nil : topics().first
         // Older than every timeout, whatever the time of day is wrong by.
         message.receivedAtUnixMilliseconds = 0
         return message
@@ -103,7 +103,7 @@ struct Asking {
                 limit: limit,
                 payloadBytes: .max,
                 for: .seconds(seconds),
-                pings: pings
+                transient: pings
             )
             try await expect(operation, expected, "lease")
         case 3, 4:

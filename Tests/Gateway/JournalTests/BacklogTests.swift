@@ -37,40 +37,16 @@ import Testing
         return taken
     }
 
-    private func lease(
-        _ limit: Int,
-        of journal: JournalStore,
-        as name: String = "jobs",
-        topics: [String] = []
-    ) async throws -> Lease {
-        let answer = try await journal.perform(
-            .lease(to: name, topics: topics, limit: limit, payloadBytes: .max, for: .seconds(30))
-        )
-        guard case .leased(let lease) = answer else { throw JournalError.closed }
-        return lease
-    }
-
-    /// Leases and acknowledges everything, and returns the texts.
-    private func consume(_ journal: JournalStore, as name: String = "jobs") async throws -> [String]
-    {
-        var texts: [String] = []
-        while case let page = try await lease(333, of: journal, as: name).entries, !page.isEmpty {
-            #expect(try await journal.perform(.acknowledge(page.map(\.sequence), by: name)).isEmpty)
-            texts += page.map(\.message.text)
-        }
-        return texts
-    }
-
     @Test(arguments: [false, true])
     func `a consumer that comes back gets everything, and the inbox then keeps only the recent`(
         durable: Bool
     ) async throws {
         try await folder.once(limits) { journal async throws in
-            _ = try await lease(1, of: journal)
+            _ = try await journal.lease(1)
             try await store(2_000, in: journal, durable: durable)
         }
         try await folder.once(limits) { journal async throws in
-            #expect(try await consume(journal) == (1...2_000).map { "\($0)" })
+            #expect(try await journal.consume() == (1...2_000).map { "\($0)" })
             #expect(
                 try await journal.everything().map(\.message.text)
                     == (1_991...2_000).map { "\($0)" }
@@ -104,9 +80,9 @@ import Testing
         try await folder.once(limits) { journal async throws in
             #expect(try await store(150, in: journal, durable: true) == 90)
             #expect(try await store(60, in: journal, durable: true) == 0)
-            #expect(try await consume(journal).count == 90)
+            #expect(try await journal.consume().count == 90)
             #expect(try await store(60, in: journal, durable: true) == 60)
-            #expect(try await consume(journal) == (91...150).map { "\($0)" })
+            #expect(try await journal.consume() == (91...150).map { "\($0)" })
         }
     }
 
@@ -115,24 +91,25 @@ import Testing
     {
         limits.inboxMessages = 100
         try await folder.once(limits) { journal async throws in
-            _ = try await lease(1, of: journal)
+            _ = try await journal.lease(1)
             try await store(20, in: journal, durable: true)
             try await store(1_000, in: journal, durable: false)
             #expect(try await store(99, in: journal, durable: true) == 30)
             let status = try #require(try await journal.perform(.consumers()).first)
             #expect((status.behind, status.lost, status.sinceLoss) == (100, 950, .zero))
             let expected = Array(1...20) + Array(971...1_050)
-            #expect(try await consume(journal) == expected.map { "\($0)" })
+            #expect(try await journal.consume() == expected.map { "\($0)" })
         }
     }
 
     @Test(arguments: [false, true])
-    func `a full inbox gives up on a reader after the timeout, but not for the time it was closed`(
+    func `a full inbox gives up on a reader if told so, but not for the time it was closed`(
         isConsumer: Bool
     ) async throws {
+        limits.discardsAbandoned = true
         limits.inboxMessages = 100
         try await folder.once(limits) { journal async throws in
-            if isConsumer { _ = try await lease(1, of: journal) }
+            if isConsumer { _ = try await journal.lease(1) }
             // The time in which no message waits does not count either.
             folder.wall += 3_600_000
             for _ in 0..<9 { try await store(10, in: journal, durable: true) }
@@ -149,17 +126,42 @@ import Testing
         }
     }
 
+    @Test func `a full inbox keeps durable messages for a reader that is away for a year`()
+        async throws
+    {
+        limits.inboxMessages = 100
+        try await folder.once(limits) { journal async throws in
+            try await journal.lease(1)
+            try await store(40, in: journal, durable: false)
+            try await store(50, in: journal, durable: true)
+            folder.wall += 365 * 86_400_000
+            // Only the others make room.
+            #expect(try await store(99, in: journal, durable: true) == 40)
+            #expect(try await journal.consume() == (41...130).map { "\($0)" })
+        }
+    }
+
+    @Test func `a durable message is never stored as a transient one`() async throws {
+        try await folder.once(limits) { journal async throws in
+            var message = JournalMessage("job")
+            message.isTransient = true
+            let position = StreamPosition(peer: "a", stream: .outbox(1), sequence: 1)
+            _ = try await journal.receive(message, at: position)
+            #expect(journal.statistics.backlog.unread == 1)
+        }
+    }
+
     @Test func `a stuck consumer of one topic keeps no message of another`() async throws {
         try await folder.once(limits) { journal async throws in
             for topic in ["a", "b"] {
-                _ = try await lease(1, of: journal, as: topic, topics: [topic])
+                _ = try await journal.lease(1, to: topic, topics: [topic])
             }
             for _ in 0..<5 {
                 for topic in ["a", "b"] {
                     try await store(300, in: journal, durable: true, topic: topic)
                 }
             }
-            #expect(try await consume(journal, as: "b").count == 1_500)
+            #expect(try await journal.consume(as: "b").count == 1_500)
             #expect(journal.statistics.inboxMessages == 1_510)
             #expect(try await journal.perform(.consumers()).map(\.behind) == [1_500, 0])
             let page = try await journal.perform(
@@ -171,7 +173,7 @@ import Testing
 
     @Test func `deleting a consumer frees what it has held, in several steps`() async throws {
         try await folder.once(limits) { journal async throws in
-            _ = try await lease(1, of: journal)
+            _ = try await journal.lease(1)
             let batch = (0..<3_000).map {
                 (JournalMessage("x", from: "\($0)"), nil as StreamPosition?)
             }
@@ -188,7 +190,7 @@ import Testing
             try await Folder().once(limits) { journal async throws in
                 func round() async throws {
                     try await store(512, in: journal, durable: true)
-                    let page = try await lease(512, of: journal).entries
+                    let page = try await journal.lease(512).entries
                     _ = try await journal.perform(.acknowledge(page.map(\.sequence), by: "jobs"))
                 }
                 try await store(backlog, in: journal, durable: true)
@@ -212,7 +214,7 @@ import Testing
         try await folder.once(limits) { journal async throws in
             var (open, done, durable): ([UInt64], Set<UInt64>, [UInt64]) = ([], [], [])
             var told: UInt64 = 0
-            _ = try await lease(1, of: journal)
+            _ = try await journal.lease(1)
             for step in 0..<400 {
                 let isEnding = step >= 380
                 if !isEnding, chance.index(below: 3) == 0 {
@@ -221,7 +223,7 @@ import Testing
                     if isDurable { durable += before + 1..<sent + 1 }
                 }
                 folder.wall += isEnding || chance.index(below: 9) == 0 ? 30_000 : 0
-                let page = try await lease(isEnding ? 1_000 : chance.index(below: 200), of: journal)
+                let page = try await journal.lease(isEnding ? 1_000 : chance.index(below: 200))
                 #expect(
                     page.entries.allSatisfy {
                         $0.message.text == "\($0.sequence)" && !done.contains($0.sequence)

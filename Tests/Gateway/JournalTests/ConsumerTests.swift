@@ -23,7 +23,7 @@ struct ConsumerTests {
         from start: ConsumerStart = .oldest,
         limit: Int = 10,
         seconds: Int = 30,
-        pings: Bool = true
+        transient: Bool = true
     ) async throws -> Lease {
         let operation = JournalOperation.lease(
             to: name,
@@ -31,7 +31,7 @@ struct ConsumerTests {
             limit: limit,
             payloadBytes: 1_000,
             for: .seconds(seconds),
-            pings: pings
+            transient: transient
         )
         switch try await journal.perform(operation) {
         case .leased(let lease): return lease
@@ -148,7 +148,7 @@ struct ConsumerTests {
     @Test func `a message that is never acknowledged becomes a dead letter`() async throws {
         var limits = JournalLimits()
         limits.deliveryAttempts = 2
-        limits.deadLetters = 2
+        limits.deadLetters.messages = 2
         try await folder.once(limits) { journal async throws in
             try await append(["a", "b", "c"], to: journal)
             for attempt in 1...2 {
@@ -158,12 +158,12 @@ struct ConsumerTests {
             }
             let last = try await lease(journal)
             #expect(last.entries.isEmpty)
-            #expect(last.dead == 3)
+            #expect((last.dead, last.lost) == (2, 1))
             let all = JournalOperation.deadLetters(limit: 9, payloadBytes: 99)
             let letters = try await journal.perform(all)
-            // There is room for two.
-            #expect(letters.map(\.message.text) == ["b", "c"])
-            #expect(letters.map(\.sequence) == [2, 3])
+            // There is room for two, and the messages are not durable.
+            #expect(letters.map(\.message.text) == ["a", "b"])
+            #expect(letters.map(\.sequence) == [1, 2])
             #expect(letters.map(\.attempts) == [2, 2])
             #expect(letters.map(\.consumer) == ["billing", "billing"])
             let others = JournalOperation.deadLetters(of: "else", limit: 9, payloadBytes: 99)
@@ -171,7 +171,7 @@ struct ConsumerTests {
             let number = try #require(letters.first?.number)
             #expect(try await journal.perform(.deleteDeadLetter(number)))
             #expect(try await !journal.perform(.deleteDeadLetter(number)))
-            #expect(try await journal.perform(all).map(\.message.text) == ["c"])
+            #expect(try await journal.perform(all).map(\.message.text) == ["b"])
         }
     }
 
@@ -226,7 +226,7 @@ struct ConsumerTests {
         return try await folder.once { journal async throws in
             let arrivals = (0..<messages).map { number in
                 var message = JournalMessage("\(number)")
-                message.isPing = number % 10 == 0
+                message.isTransient = number % 10 == 0
                 return (message, nil as StreamPosition?)
             }
             _ = try await journal.perform(.receive(arrivals))
@@ -290,16 +290,16 @@ struct ConsumerTests {
         limits.inboxMessages = 3
         try await folder.once(limits) { journal async throws in
             var ping = JournalMessage("ping")
-            ping.isPing = true
+            ping.isTransient = true
             try await append(["a", "b"], to: journal)
             for _ in 0..<9 { _ = try await journal.append(ping) }
             try await append(["c"], to: journal)
             let kept = ["a", "b", "ping", "ping", "ping", "c"]
             #expect(try await journal.everything().map(\.message.text) == kept)
-            let worker = try await lease(journal, "worker", limit: 2, pings: false)
+            let worker = try await lease(journal, "worker", limit: 2, transient: false)
             #expect(worker.entries.map(\.message.text) == ["a", "b"])
             #expect((worker.behind, worker.lost) == (1, 0))
-            let rest = try await lease(journal, "worker", pings: false)
+            let rest = try await lease(journal, "worker", transient: false)
             #expect(rest.entries.map(\.message.text) == ["c"])
             #expect((rest.behind, rest.lost) == (0, 0))
             let all = try await lease(journal, "all")

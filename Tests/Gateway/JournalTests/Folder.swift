@@ -3,6 +3,7 @@
 import Foundation
 import Synchronization
 import TestSupport
+import Testing
 
 @testable import Journal
 
@@ -45,11 +46,13 @@ final class Folder {
 
     func open(
         _ limits: JournalLimits = JournalLimits(),
+        as member: String = "one",
         firstSequence: UInt64 = 1,
         random: UInt64 = random
     ) throws(JournalError) -> JournalStore {
         try JournalStore(
             directory: data,
+            member: member,
             limits: limits,
             identity: random,
             firstSequence: firstSequence,
@@ -121,6 +124,40 @@ extension JournalStore {
         let before = try await perform(.steps())
         try await body()
         return try await perform(.steps()) - before
+    }
+
+    /// Stores durable messages of one sender, and returns how many the inbox has taken.
+    @discardableResult
+    func deliver(_ texts: some Sequence<String>) async throws(JournalError) -> Int {
+        let last = try await perform(.highest(of: "alpha", in: .outbox(1))) ?? 0
+        let batch = zip(texts, (last + 1)...).map { text, number in
+            let position = StreamPosition(peer: "alpha", stream: .outbox(1), sequence: number)
+            return (JournalMessage(text), Optional(position))
+        }
+        return try await perform(.receive(batch)).count { $0 != .refused }
+    }
+
+    /// Leases messages for 30 s.
+    @discardableResult
+    func lease(_ limit: Int, to name: String = "jobs", topics: [String] = [])
+        async throws(JournalError) -> Lease
+    {
+        let answer = try await perform(
+            .lease(to: name, topics: topics, limit: limit, payloadBytes: .max, for: .seconds(30))
+        )
+        guard case .leased(let lease) = answer else { throw .closed }
+        return lease
+    }
+
+    /// Leases and acknowledges everything, and returns the texts.
+    func consume(as name: String = "jobs") async throws(JournalError) -> [String] {
+        var texts: [String] = []
+        while case let page = try await lease(333, to: name).entries, !page.isEmpty {
+            let unknown = try await perform(.acknowledge(page.map(\.sequence), by: name))
+            #expect(unknown.isEmpty)
+            texts += page.map(\.message.text)
+        }
+        return texts
     }
 
     /// Stores a message of a peer's stream.

@@ -41,4 +41,22 @@ struct FullDiskTests {
         #expect(outcome.output == lines.joined(separator: "\n"), "\(outcome.errors)")
         #expect(outcome.status == 0)
     }
+
+    /// ext4 keeps blocks for itself, which it counts as free for root.
+    @Test func `a consumer empties a full ext4 disk as root, and new messages take the room`()
+        throws
+    {
+        let script = """
+            mount --make-rprivate / && cd "$1" && truncate -s 512M image && mkdir disk &&
+            mkfs.ext4 -q -b 4096 -m 0 -E lazy_itable_init=1,lazy_journal_init=1 image &&
+            mount -o loop image disk && free=$(df --output=avail -k disk | tail -n 1) &&
+            fallocate -l $((free - 16384))K disk/other && exec "$2" jobs "$1/disk"
+            """
+        let outcome = try TestProgram(path: "/usr/bin/unshare").run(
+            ["--mount", "sh", "-c", script, "sh", folder.path, TestProgram("journal-writer").path],
+            environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
+        )
+        let round = "stored: true, finished: true\n"
+        #expect(outcome.output == String(repeating: round, count: 3), "\(outcome.errors)")
+    }
 }

@@ -10,7 +10,7 @@ struct InboxModel {
         /// Its place among the messages that no reader needs; `nil` while it is owed.
         var place: Int?
     }
-    struct Held { var ends: Int64, attempt: Int, isPing: Bool }
+    struct Held { var ends: Int64, attempt: Int, isTransient: Bool }
     struct Consumer {
         let topics: [String]
         var next: UInt64
@@ -23,7 +23,8 @@ struct InboxModel {
         var idleSince: Int64
 
         func wants(_ message: JournalMessage) -> Bool {
-            message.isPing ? takesPings : topics.isEmpty || topics.contains { $0 == message.topic }
+            message.isTransient
+                ? takesPings : topics.isEmpty || topics.contains { $0 == message.topic }
         }
 
         func needs(_ number: UInt64) -> Bool { waiting.contains(number) || held[number] != nil }
@@ -41,8 +42,10 @@ struct InboxModel {
     /// For each topic with unread messages: since when none was fetched, and the last that was.
     var readers: [String?: (since: Int64, reached: UInt64)] = [:]
 
-    private var messages: [Row] { rows.filter { !$0.message.isPing } }
+    private var messages: [Row] { rows.filter { !$0.message.isTransient } }
     private var timeout: Int64 { limits.readerTimeout.components.seconds * 1_000 }
+
+    private var overflow: Int { max(0, dead.count - limits.deadLetters.messages) }
 
     private func amount(_ rows: [Row]) -> Amount {
         Amount(messages: rows.count, bytes: rows.reduce(0) { $0 + $1.message.size })
@@ -94,10 +97,12 @@ struct InboxModel {
     // MARK: Coming and going
 
     mutating func append(_ message: JournalMessage, isDurable: Bool) -> UInt64 {
-        let (sequence, isDurable) = (next, isDurable && !message.isPing)
+        let sequence = next
+        var message = message
+        if isDurable { message.isTransient = false }
         next += 1
         for (name, consumer) in consumers where consumer.wants(message) {
-            if !message.isPing, !hasWork(consumer) { consumers[name]?.idleSince = now }
+            if !message.isTransient, !hasWork(consumer) { consumers[name]?.idleSince = now }
             consumers[name]?.waiting.insert(sequence)
         }
         if isDurable, !rows.contains(where: { $0.isUnread && $0.message.topic == message.topic }) {
@@ -123,7 +128,7 @@ struct InboxModel {
     }
 
     mutating func makeRoom(forDurable message: JournalMessage) -> Bool {
-        for isDurable in [false, true] {
+        for isDurable in [false, true] where !isDurable || limits.discardsAbandoned {
             while !hasRoom(for: message),
                 let row = messages.first(where: { $0.place == nil && $0.isDurable == isDurable }),
                 isAbandoned(row)
@@ -135,7 +140,7 @@ struct InboxModel {
     }
 
     private func hasRoom(for message: JournalMessage) -> Bool {
-        let durable = owed(durable: true) + Amount(messages: 1, bytes: message.size)
+        let durable = owed(durable: true) + Amount(messages: 1 + overflow, bytes: message.size)
         let all = durable + owed(durable: false)
         func fits(_ part: KeyPath<Amount, Int>) -> Bool {
             let limit = limits.inbox[keyPath: part]
@@ -182,7 +187,9 @@ struct InboxModel {
         {
             drop(row)
         }
-        while case let pings = rows.filter(\.message.isPing), amount(pings).exceeds(limits.pings) {
+        while case let pings = rows.filter(\.message.isTransient),
+            amount(pings).exceeds(limits.transient)
+        {
             drop(pings[0])
         }
     }
@@ -191,7 +198,7 @@ struct InboxModel {
         rows.removeAll { $0.sequence == row.sequence }
         deleted.append(row)
         for (name, var consumer) in consumers where consumer.waiting.remove(row.sequence) != nil {
-            if row.message.isPing {
+            if row.message.isTransient {
                 consumer.untoldPings += 1
             } else {
                 (consumer.lost, consumer.untold) = (consumer.lost + 1, consumer.untold + 1)
@@ -243,11 +250,20 @@ struct InboxModel {
         (consumer.untoldPings, consumer.idleSince) = (0, now)
         consumers[name] = consumer
         let ends = now + Int64(seconds) * 1_000
-        leaseExpired(to: name, &lease, limit, ends)
+        let hasNew = !consumer.waiting.isEmpty && consumer.held.count < limits.leasesPerConsumer
+        let expired = consumer.held.filter { $0.value.ends <= now }
+        let urgent = expired.filter { _, held in
+            !hasNew || held.attempt != 2 || now - held.ends >= Int64(seconds) * 4_000
+        }
+        leaseAgain(urgent, to: name, &lease, limit, ends)
         consumer = consumers[name] ?? consumer
         let room = min(limit - lease.entries.count, limits.leasesPerConsumer - consumer.held.count)
         for row in rows.filter({ consumer.waiting.contains($0.sequence) }).prefix(room) {
-            consumer.held[row.sequence] = Held(ends: ends, attempt: 1, isPing: row.message.isPing)
+            consumer.held[row.sequence] = Held(
+                ends: ends,
+                attempt: 1,
+                isTransient: row.message.isTransient
+            )
             consumer.waiting.remove(row.sequence)
             lease.entries.append(
                 Lease.Entry(sequence: row.sequence, attempt: 1, message: row.message)
@@ -255,6 +271,9 @@ struct InboxModel {
             fetch(row.sequence...row.sequence)
         }
         if room > 0 { consumer.next = consumer.waiting.min() ?? next }
+        consumers[name] = consumer
+        leaseAgain(expired.filter { urgent[$0.key] == nil }, to: name, &lease, limit, ends)
+        consumer = consumers[name] ?? consumer
         lease.entries.sort { $0.sequence < $1.sequence }
         lease.behind = UInt64(consumer.waiting.count)
         lease.lost += consumer.untold
@@ -266,34 +285,46 @@ struct InboxModel {
         return .leased(lease)
     }
 
-    private mutating func leaseExpired(
+    private mutating func leaseAgain(
+        _ expired: [UInt64: Held],
         to name: String,
         _ lease: inout Lease,
         _ limit: Int,
         _ ends: Int64
     ) {
-        let expired = (consumers[name]?.held ?? [:]).filter { $0.value.ends <= now }
-            .sorted { ($0.value.ends, $0.key) < ($1.value.ends, $1.key) }
+        let expired = expired.sorted { ($0.value.ends, $0.key) < ($1.value.ends, $1.key) }
         for (sequence, held) in expired where lease.entries.count < limit {
             consumers[name]?.held[sequence] = nil
             guard var message = rows.first(where: { $0.sequence == sequence })?.message else {
                 lease.lost += 1
-                if !held.isPing { lose(name) }
+                if !held.isTransient { lose(name) }
                 continue
             }
             if held.attempt < limits.deliveryAttempts {
                 consumers[name]?.held[sequence] = Held(
                     ends: ends,
                     attempt: held.attempt + 1,
-                    isPing: held.isPing
+                    isTransient: held.isTransient
                 )
                 lease.entries.append(
                     Lease.Entry(sequence: sequence, attempt: held.attempt + 1, message: message)
                 )
                 continue
             }
+            let isDurable = rows.contains { $0.sequence == sequence && $0.isDurable }
+            if dead.count >= limits.deadLetters.messages, !isDurable {
+                lease.lost += 1
+                if !held.isTransient { lose(name) }
+                review(sequence)
+                continue
+            }
+            if overflow > limits.inboxMessages {
+                consumers[name]?.held[sequence] = held
+                consumers[name]?.held[sequence]?.ends = now + 10_000
+                continue
+            }
             // A dead letter does not say in which room it was.
-            message.isPing = false
+            message.isTransient = false
             dead.append(
                 DeadLetter(
                     number: deadNext,
@@ -304,7 +335,6 @@ struct InboxModel {
                 )
             )
             (deadNext, lease.dead) = (deadNext + 1, lease.dead + 1)
-            while dead.count > limits.deadLetters { lose(dead.removeFirst().consumer) }
             review(sequence)
         }
     }

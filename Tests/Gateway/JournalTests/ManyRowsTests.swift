@@ -12,7 +12,7 @@ import Testing
         var limits = JournalLimits()
         (limits.outboxMessages, limits.outboxFates) = (100, 10)
         let directory = try Temporary.folder().path() + "/data"
-        return try JournalStore(directory: directory, limits: limits, identity: 1)
+        return try JournalStore(directory: directory, member: "one", limits: limits, identity: 1)
     }
 
     @Test func `consecutive numbers are joined, but not across the sign of an integer`() {
@@ -51,7 +51,7 @@ import Testing
                 sender: byte % 2 == 0 ? nil : "a",
                 carrier: "lane",
                 payload: byte == 0 ? [] : [byte],
-                isPing: byte == 33
+                isTransient: byte == 33
             )
         }
         _ = try await journal.perform(.receive(messages.map { ($0, nil) }))

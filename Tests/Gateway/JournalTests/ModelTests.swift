@@ -12,7 +12,7 @@ import Testing
 struct ModelTests {
     private static let isLong = TestRun.isLong
     private static let steps = isLong ? 20_000 : 1_500
-    private static var seeds: [UInt64] {
+    static var seeds: [UInt64] {
         let hash = ProcessInfo.processInfo.environment["PINGD_COMMIT"] ?? ""
         return [1, 2, 3] + (UInt64(hash.prefix(12), radix: 16).map { [$0] } ?? [])
     }
@@ -26,7 +26,7 @@ struct ModelTests {
         limits.consumers = 2
         limits.leasesPerConsumer = 5
         limits.deliveryAttempts = 3
-        limits.deadLetters = 4
+        limits.deadLetters.messages = 4
         limits.streams = 5
         limits.streamsPerPeer = 2
         limits.outboxMessages = 8
@@ -45,16 +45,15 @@ struct ModelTests {
     ) async throws {
         let folder = try Folder()
         var chance = SplitMix64(seed: seed)
-        var model = Model(
-            limits: Self.limits,
-            inbox: InboxModel(limits: Self.limits, now: folder.wall)
-        )
-        var journal = try folder.open(Self.limits)
+        var limits = Self.limits
+        limits.discardsAbandoned = seed % 2 == 1
+        var model = Model(limits: limits, inbox: InboxModel(limits: limits, now: folder.wall))
+        var journal = try folder.open(limits)
         for step in 0..<Self.steps {
             Self.turnClock(of: folder, &chance)
             if chance.index(below: 40) == 0 {
                 await journal.close()
-                journal = try folder.open(Self.limits)
+                journal = try folder.open(limits)
                 model.run += 1
                 model.inbox.excuseReaders(for: folder.wall - model.now)
             }

@@ -205,7 +205,7 @@ struct OutboxTests {
                 try await journal.perform(.copies(of: "b")).map(\.status) == [.refused, .waiting]
             )
             let (copies, freed) = try await journal.perform(
-                .cancel(for: "beta", below: 4, limit: 9)
+                .cancel(for: "beta", among: 0..<4, sparesFollowing: false, limit: 9)
             )
             #expect(copies.map(\.message) == ["m-a"] && freed == Amount(messages: 1, bytes: 69))
             #expect(try await status("a", in: journal) == .cancelled)

@@ -63,7 +63,7 @@ enum Clock {
         _ directory: String,
         _ limits: JournalLimits = JournalLimits()
     ) throws(JournalError) -> JournalStore {
-        try JournalStore(directory: directory, limits: limits, identity: 7)
+        try JournalStore(directory: directory, member: "one", limits: limits, identity: 7)
     }
 }
 

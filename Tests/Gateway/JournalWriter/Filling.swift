@@ -42,6 +42,29 @@ enum Filling {
         await journal.close()
     }
 
+    /// Fills the disk with durable messages three times, and lets a consumer finish them each time.
+    static func runJobs(in directory: String) async throws {
+        let journal = try Clock.open(directory + "/data")
+        let message = JournalMessage(
+            receivedAtUnixMilliseconds: 0,
+            sender: nil,
+            carrier: "fill",
+            payload: [UInt8](repeating: 7, count: 200 << 10)
+        )
+        var number: UInt64 = 0
+        for _ in 1...3 {
+            let before = number
+            while (try? await journal.perform(
+                .receive([(message, .init(peer: "a", stream: .outbox(1), sequence: number + 1))])
+            )) != nil {
+                number += 1
+            }
+            let finished = try await consume(journal).count
+            Lines.write("stored: \(number - before > 20), finished: \(finished == number - before)")
+        }
+        await journal.close()
+    }
+
     /// Opens a journal and closes it again; how that went.
     private static func start(_ directory: String) async -> String {
         do throws(JournalError) {

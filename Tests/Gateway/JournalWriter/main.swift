@@ -5,6 +5,7 @@
 ///     journal-writer append DIRECTORY STREAM FIRST   messages of a stream, from FIRST on, for ever
 ///     journal-writer hold DIRECTORY                  opens it and does nothing, for ever
 ///     journal-writer fill DIRECTORY                  until there is no room, and on when there is
+///     journal-writer jobs DIRECTORY                  the same, and a consumer makes the room
 
 import Glibc
 import Journal
@@ -22,6 +23,9 @@ do {
         withExtendedLifetime(journal) { while true { pause() } }
     case ("fill", 2):
         try await Filling.run(in: arguments[1])
+        exit(0)
+    case ("jobs", 2):
+        try await Filling.runJobs(in: arguments[1])
         exit(0)
     default:
         exit(64)

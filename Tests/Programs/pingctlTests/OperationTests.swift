@@ -144,16 +144,20 @@ import Testing
         #expect(outcome.status == 1)
     }
 
+    private static let nothingStranded = #"{"inbox":0,"deadLetters":0,"outbox":0}"#
+
     @Test func `a leave wants a word first, and nothing is sent without it`() throws {
-        let server = try CannedServer(.json(#"{"left":true,"told":true}"#))
+        let server = try CannedServer { count in
+            .json(count == 0 ? Self.nothingStranded : #"{"left":true,"told":true}"#)
+        }
         let refused = try run(["leave"], server)
         #expect(refused.status == 64)
         #expect(refused.errors.contains("--yes"))
         #expect(server.requests == [])
         let outcome = try run(["leave", "--yes"], server)
         #expect(outcome == .init(status: 0, output: "left\n", errors: ""))
-        #expect(server.requests[0].hasPrefix("POST /leave?timeout=10s HTTP/1.1"))
-        #expect(body(server.requests[0]) == "")
+        #expect(server.requests[1].hasPrefix("POST /leave?timeout=10s HTTP/1.1"))
+        #expect(body(server.requests[1]) == "")
     }
 
     @Test(arguments: [("y", 0), ("YES", 0), ("n", 1), ("", 1), ("yonder", 1)] as [(String, Int32)])
@@ -164,7 +168,7 @@ import Testing
             + #""protocol":{"min":1,"max":5,"current":2},"delegate":{"min":0,"max":0,"current":0},"#
             + #""ready":true,"joined":false,"leaving":false,"counters":{},"queues":{}}"#
         let server = try CannedServer { count in
-            .json(count == 0 ? me : #"{"left":true,"told":true}"#)
+            .json([Self.nothingStranded, me, #"{"left":true,"told":true}"#][min(count, 2)])
         }
         // script(1) makes the terminal that a person would sit at.
         let pingctl = try TestProgram("pingctl").path
@@ -176,7 +180,7 @@ import Testing
         #expect(
             outcome.output.contains(#"node\u{1b}1 will leave the cluster, and pingd will stop."#)
         )
-        #expect(server.requests.count == (status == 0 ? 2 : 1))
+        #expect(server.requests.count == (status == 0 ? 3 : 2))
         #expect(outcome.output.contains("nothing was changed") == (status == 1))
     }
 

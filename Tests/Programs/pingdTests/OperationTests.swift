@@ -31,7 +31,7 @@ import Testing
     @Test func `a leave is answered, and the process ends with 0`() throws {
         let (program, url) = try start()
         let answer = try ask(["--request", "POST", "\(url)/leave"])
-        #expect(answer == "{\"left\":true,\"told\":true}\n")
+        #expect(answer.hasPrefix(#"{"left":true,"told":true,"#))
         #expect(try program.waitForExit() == 0)
     }
 

@@ -13,9 +13,10 @@ import Testing
             "\(program).txt",
             in: CommandLineInterface(of: program).lines,
             isKept: { line, present in
-                // What could be said once may be said several times, and a command without
-                // arguments may take some.
+                // What could be said once may be said several times, a command without arguments
+                // may take some, and its arguments may become optional.
                 present.contains(line + ", repeatable")
+                    || present.contains(line.replacing(" ARGUMENT...", with: " [ARGUMENT...]"))
                     || present.contains { $0.hasPrefix(line + " [") }
             },
             breaks: { line, released in

@@ -27,7 +27,7 @@ final class JournalBench: Sendable {
         seconds: Int,
         payloadBytes: Int
     ) throws(JournalError) {
-        journal = try JournalStore(directory: directory, identity: 1)
+        journal = try JournalStore(directory: directory, member: "bench", identity: 1)
         self.writers = writers
         self.seconds = seconds
         message = JournalMessage(

@@ -165,9 +165,13 @@ final class NodeFeatures: Sendable {
             await localServices.drainAll()
             await eventsAndQueries.finish()
         }
-        LeaveRoute(access: access, sites: sites, finish: finish, whenLeft: hooks.whenLeft).add(
-            to: &routes
-        )
+        LeaveRoute(
+            access: access,
+            journal: hooks.journal,
+            sites: sites,
+            finish: finish,
+            whenLeft: hooks.whenLeft
+        ).add(to: &routes)
         KeysRoute(keys, access: access).add(to: &routes)
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)

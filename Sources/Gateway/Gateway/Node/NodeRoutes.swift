@@ -140,9 +140,14 @@ struct HealthRoute: Sendable {
 
 /// `POST /leave`: leaves the cluster and ends the process.
 ///
-/// A second request during the first one waits for the same leave.
+/// A second request during the first one waits for the same leave. The route's preview counts the
+/// messages that stay on the node's disk.
 struct LeaveRoute: Sendable {
+    /// How long the response to a leave waits for the journal; a hanging disk must not hold it up.
+    private static let journalTimeout: Duration = .milliseconds(500)
+
     let access: NodeAccess
+    let journal: JournalStore?
     let sites: PublicRoute
     /// Drains the services, and sends the user events that were accepted.
     let finish: @Sendable () async -> Void
@@ -151,6 +156,20 @@ struct LeaveRoute: Sendable {
 
     func add(to router: inout Router) {
         router.on(.post, "/leave", for: .operate, handle: leave)
+        router.on(.get, "/leave/preview", for: .operate, within: .journal(), respond: preview)
+    }
+
+    private func preview(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        return Response(json: StrandedBody(try await journal?.answer(to: .holdings())))
+    }
+
+    /// `nil` if the journal does not tell.
+    private func stranded() async -> StrandedBody? {
+        guard let journal else { return StrandedBody(nil) }
+        return await journal.perform(.holdings(), within: Self.journalTimeout).map(
+            StrandedBody.init
+        )
     }
 
     private func leave(_ request: Request) throws(Problem) -> Handling {
@@ -158,7 +177,8 @@ struct LeaveRoute: Sendable {
         try request.requireNoMembers(of: "a leave")
         // The client waits little longer than its timeout.
         let delay: Duration = min(sites.delay, timeout / 2)
-        let finishing = ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout
+        let finishing =
+            ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout + Self.journalTimeout
         return .respondingTask(.node(after: finishing + timeout * 2 + delay)) { responder in
             await sites.withdraw(within: delay)
             await finish()
@@ -172,12 +192,23 @@ struct LeaveRoute: Sendable {
     private func leave(within timeout: Duration) async -> Response {
         do throws(LeaveError) {
             try await access.node.leave(timeout: timeout)
-            return Response(json: LeaveBody(told: true))
+            return Response(json: LeaveBody(told: true, stranded: await stranded()))
         } catch .timedOut {
-            return Response(json: LeaveBody(told: false))
+            return Response(json: LeaveBody(told: false, stranded: await stranded()))
         } catch {
             return Problem.nodeStopped.response
         }
+    }
+}
+
+extension StrandedBody {
+    /// - `held`: `nil` for a node without a journal.
+    fileprivate init(_ held: Holdings?) {
+        self.init(
+            inbox: held?.inbox ?? 0,
+            deadLetters: held?.deadLetters ?? 0,
+            outbox: held?.outbox ?? 0
+        )
     }
 }
 

@@ -43,6 +43,25 @@ extension NodeFacts {
         hasReloadFailed = gauges[.reloadFailed] > 0
         storage = journal?.facts
         storage?.isFull = gauges[.inboxFull] > 0
+        storage?.isOutdated = gauges[.journalOutdated] > 0
+    }
+
+    mutating func add(_ takeover: Takeover?, among members: MemberSnapshot) {
+        guard let takeover else { return }
+        let former = takeover.member ?? ""
+        let source: TakeoverFacts.Source =
+            switch takeover.kind {
+            case .otherMember:
+                .member(former, isAlive: members.member(named: former)?.isPresent == true)
+            case .backup: .backup
+            case .copy: .copy
+            }
+        storage?.takeover = TakeoverFacts(
+            from: source,
+            written: takeover.written,
+            inbox: takeover.inbox,
+            outbox: takeover.outbox
+        )
     }
 }
 
@@ -59,6 +78,7 @@ struct JournalFigures: Sendable {
     var hasHadReader: Bool = true
     /// The members for which durable messages wait.
     var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
+    var takeover: Takeover?
     var limits: JournalLimits = JournalLimits()
     /// Whether the journal has told of its consumers, unread messages and outbox.
     var isComplete: Bool = true
@@ -67,6 +87,7 @@ struct JournalFigures: Sendable {
         var facts: StorageFacts = StorageFacts(readerTimeout: limits.readerTimeout)
         (facts.trouble, facts.isComplete) = (trouble, isComplete)
         (facts.backlog, facts.deadLetters) = (backlog.messages, deadLetters)
+        facts.discardsAbandoned = limits.discardsAbandoned
         facts.isNearlyFull = backlog.exceeds(limits.inbox - limits.inbox / 5)
         facts.consumers = consumers.map { consumer in
             let messages: Int = Int(clamping: consumer.behind) + consumer.leased
@@ -80,7 +101,10 @@ struct JournalFigures: Sendable {
         let all: Amount = outbox.reduce(Amount.zero) { $0 + $1.recipient.held }
         let half: Amount = limits.outboxShare(whileHolding: all) / 2
         facts.outbox = outbox.map { member, reason in
-            (member.name, member.held.messages, member.held.exceeds(half), member.timeLeft, reason)
+            let isFilling = member.held.exceeds(half)
+            return (
+                member.name, member.held.messages, isFilling, member.age, member.timeLeft, reason
+            )
         }
         return facts
     }

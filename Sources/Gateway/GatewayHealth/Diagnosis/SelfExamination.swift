@@ -100,6 +100,7 @@ struct SelfExamination: Sendable {
         figures.traffic.standbys = services.failingStandbys
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
+        figures.add(kept?.takeover, among: roster.snapshot)
         return Result(
             report: report,
             roster: roster.snapshot,
@@ -134,16 +135,18 @@ struct SelfExamination: Sendable {
         }
         stored.trouble = trouble.map { "\($0)" }
         stored.backlog = journal.statistics.backlog.total
-        async let consumers = Self.answer { journal.perform(.consumers(), $0) }
-        async let unread = Self.answer { journal.perform(.unread(limit: 5), $0) }
-        async let recipients = Self.answer { journal.perform(.recipients(limit: 1_000), $0) }
+        async let consumers = journal.perform(.consumers(), within: Self.timeout)
+        async let unread = journal.perform(.unread(limit: 5), within: Self.timeout)
+        async let recipients = journal.perform(.recipients(limit: 1_000), within: Self.timeout)
+        async let takeover = journal.perform(.takeover(), within: Self.timeout)
         guard
-            case (.success(let consumers)?, .success(let unread)?, .success(let recipients)?) =
-                await (consumers, unread, recipients)
+            case (let consumers?, let unread?, let recipients?, let takeover?) =
+                await (consumers, unread, recipients, takeover)
         else {
             stored.isComplete = false
             return stored
         }
+        stored.takeover = takeover
         (stored.consumers, stored.unread) = (consumers, unread)
         stored.hasHadReader = feed.hasHadReader
         stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }

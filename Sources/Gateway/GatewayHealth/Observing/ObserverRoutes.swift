@@ -25,6 +25,7 @@ package struct ObserverRoutes: Sendable {
         ("/meta", .read), ("/keys", .operate), ("/traffic", .read),
         ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
+        ("/leave/preview", .operate), ("/consumers/{name}/preview", .operate),
     ]
 
     package let sampler: Sampler
@@ -59,6 +60,7 @@ package struct ObserverRoutes: Sendable {
         router.on(.get, "/status", for: .read, respond: status)
         router.on(.get, "/doctor", for: .read, respond: doctor)
         router.on(.post, "/members/{name}/forget", for: .operate, respond: forget)
+        router.on(.get, "/members/{name}/forget/preview", for: .operate, respond: previewForget)
         MetricsRoute(
             roster: roster,
             access: nil,
@@ -140,6 +142,16 @@ package struct ObserverRoutes: Sendable {
             unchecked: found.unchecked
         )
         return Response(json: body, capacity: 2_048)
+    }
+
+    /// An observer has no outbox, and asks no member to forget.
+    private func previewForget(_ request: Request) throws(Problem) -> Response {
+        _ = try request.query.timeout(standard: .seconds(5))
+        let name = request.parameters["name"] ?? ""
+        guard try roster.complete().member(named: name)?.isPresent != true else {
+            throw .memberAlive(name)
+        }
+        return Response(json: ForgetPreviewBody(name: name, outboxes: [], notKnown: []))
     }
 
     /// Removes a former member from this gateway's list; the cluster hears nothing of it.

@@ -105,7 +105,7 @@ package final class Feed: Sendable {
         let inbox = Inbox(
             limits: limits.inbox,
             first: stored.inboxNext,
-            missing: (stored.messages.newest, stored.pings.newest)
+            missing: (stored.messages.newest, stored.transient.newest)
         )
         state = Mutex(State(limits, inbox: inbox, log: log))
         let inboxStore = InboxStore(journal, positions: places, logger: logger)
@@ -266,7 +266,7 @@ package final class Feed: Sendable {
         }
         guard
             isOnlyStored(missing.messages, stored.messages)
-                || query.pings && isOnlyStored(missing.pings, stored.pings)
+                || query.pings && isOnlyStored(missing.pings, stored.transient)
         else { return nil }
         return InboxHistory(journal: journal)
     }

@@ -16,6 +16,8 @@ import Synchronization
 package final class ConsumerQueue: Sendable {
     /// The number of requests that may wait; a further one is refused.
     static let waitingLimit = 1_024
+    /// The longest time between a worker's acknowledgement and its next request.
+    private static let workerPause: Duration = .milliseconds(500)
 
     /// What a consumer asks for.
     struct Wanted: Equatable, Sendable {
@@ -60,7 +62,14 @@ package final class ConsumerQueue: Sendable {
         var dead: UInt64 = 0
         /// Whether each consumer that has come has waited, as a permanent worker does.
         var hasWaited: [String: Bool] = [:]
+        /// When each consumer has last asked for messages or acknowledged some.
+        var lastRequest: [String: Instant] = [:]
         var stuck: Int = 0
+
+        mutating func noteRequest(of consumer: String) {
+            guard lastRequest.count < waitingLimit || lastRequest[consumer] != nil else { return }
+            lastRequest[consumer] = MonotonicClock.now
+        }
     }
 
     let journal: JournalStore
@@ -100,6 +109,7 @@ package final class ConsumerQueue: Sendable {
             if state.hasWaited[wanted.consumer] != true, state.hasWaited.count < Self.waitingLimit {
                 state.hasWaited[wanted.consumer] = wanted.wait > .zero
             }
+            state.noteRequest(of: wanted.consumer)
             state.last += 1
             return state.last
         }
@@ -147,11 +157,26 @@ package final class ConsumerQueue: Sendable {
     ) async throws(JournalError) -> [UInt64] {
         let unknown = try await journal.perform(.acknowledge(sequences, by: consumer))
         state.withLock { state in
+            state.noteRequest(of: consumer)
             state.acknowledged += UInt64(sequences.count - unknown.count)
             // A consumer that held as many messages as it may can get more now.
             state.lines[consumer]?.changes.yield()
         }
         return unknown
+    }
+
+    /// Whether a worker runs under this name, and so will ask again; takes up to `workerPause`.
+    ///
+    /// - `isBusy`: whether the consumer holds a lease that has not expired.
+    func hasWorker(_ name: String, isBusy: Bool) async -> Bool {
+        let (isThere, last) = state.withLock { state in
+            let isWaiting = state.lines[name]?.requests.isEmpty == false
+            return (isWaiting || isBusy && state.hasWaited[name] == true, state.lastRequest[name])
+        }
+        guard !isThere, let last else { return isThere }
+        // A worker between two requests looks like one that has just ended, until it asks again.
+        try? await Task.sleep(for: max(.zero, last + Self.workerPause - MonotonicClock.now))
+        return state.withLock { $0.lastRequest[name] != last }
     }
 
     /// Has all waiting requests look for new messages; after a ping only those that want pings,
@@ -234,7 +259,7 @@ package final class ConsumerQueue: Sendable {
             limit: wanted.limit,
             payloadBytes: wanted.payloadBytes,
             for: wanted.lease,
-            pings: wanted.pings
+            transient: wanted.pings
         )
         let answer = await withCheckedContinuation { continuation in
             journal.perform(operation) { continuation.resume(returning: $0) }

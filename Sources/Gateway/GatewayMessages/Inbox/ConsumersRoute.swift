@@ -6,11 +6,10 @@ import HTTP1
 package import HTTPServer
 import JSONText
 import Journal
-import Messaging
 import Reactor
 
-/// Named consumers of the inbox: `POST /messages/ack`, `GET /consumers` and
-/// `DELETE /consumers/{name}`, `GET /messages/dead` and `DELETE /messages/dead/{number}`.
+/// Named consumers of the inbox: `POST /messages/ack`, `GET /consumers`, and
+/// `DELETE /consumers/{name}` with its preview.
 package struct ConsumersRoute: Sendable {
     /// `nil` without a journal.
     let consumers: ConsumerQueue?
@@ -22,8 +21,8 @@ package struct ConsumersRoute: Sendable {
         router.on(.post, "/messages/ack", for: .send, within: limit, respond: acknowledge)
         router.on(.get, "/consumers", for: .read, within: limit, respond: list)
         router.on(.delete, "/consumers/{name}", for: .operate, within: limit, respond: delete)
-        router.on(.get, "/messages/dead", for: .read, within: limit, respond: deadLetters)
-        router.on(.delete, "/messages/dead/{number}", for: .operate, within: limit, respond: drop)
+        router.on(.get, "/consumers/{name}/preview", for: .operate, within: limit, respond: preview)
+        DeadLettersRoute(consumers: consumers).add(to: &router)
     }
 
     private func acknowledge(_ request: Request) async throws(Problem) -> Response {
@@ -43,42 +42,35 @@ package struct ConsumersRoute: Sendable {
         )
     }
 
+    private func preview(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        return Response(json: try await deletion(of: request.parameters["name"] ?? ""))
+    }
+
+    private func deletion(of name: String) async throws(Problem) -> ConsumerPreviewBody {
+        let consumers = try required()
+        guard let effect = try await consumers.journal.answer(to: .previewDeletion(of: name)) else {
+            throw .noSuchConsumer(name)
+        }
+        return ConsumerPreviewBody(
+            name: name,
+            discarded: effect.discarded,
+            kept: effect.kept,
+            repeated: effect.repeated,
+            inUse: await consumers.hasWorker(name, isBusy: effect.isBusy)
+        )
+    }
+
     private func delete(_ request: Request) async throws(Problem) -> Response {
         let name = request.parameters["name"] ?? ""
         let journal = try required().journal
-        guard try await journal.answer(to: .deleteConsumer(name)) else {
+        // A request that waits now may be followed by the next only after the longest wait.
+        let time = try await deletion(of: name).inUse ? GatewaySettings.longestWait * 2 : nil
+        guard try await journal.answer(to: .deleteConsumer(name, workerReturn: time)) else {
             throw .noSuchConsumer(name)
         }
         // Frees what the consumer has held; after a failure, later writes go on with that.
         Task { while try await journal.perform(.review()) {} }
-        return Response(.noContent)
-    }
-
-    private func deadLetters(_ request: Request) async throws(Problem) -> Response {
-        let query = request.query
-        try query.allow("consumer", "after", "limit")
-        let consumer = try query.single("consumer").map { text throws(Problem) in
-            try ConsumerName.read(text, field: "consumer")
-        }
-        let after = try query.sequenceNumber("after")
-        let operation = JournalOperation.deadLetters(
-            of: consumer,
-            from: (after ?? 0) == .max ? .max : (after ?? 0) + 1,
-            limit: try MessagesQuery.limit(query) ?? 100,
-            payloadBytes: MessagesRoute.payloadBytes
-        )
-        let letters = try await required().journal.answer(to: operation)
-        let payloads = letters.reduce(0) { $0 + $1.message.payload.count }
-        let body = DeadLettersBody(letters: letters.map { DeadLettersBody.Letter($0) })
-        return Response(json: body, capacity: 128 + 256 * letters.count + 3 * payloads)
-    }
-
-    /// Deletes a dead letter.
-    private func drop(_ request: Request) async throws(Problem) -> Response {
-        let number = try SequenceText.read(request.parameters["number"] ?? "", field: "number")
-        guard try await required().journal.answer(to: .deleteDeadLetter(number)) else {
-            throw .noSuchDeadLetter(number)
-        }
         return Response(.noContent)
     }
 
@@ -98,17 +90,6 @@ extension ConsumersBody.Consumer {
         )
         (lost, topics) = (status.lost, status.topics)
         idleSeconds = status.idle.map { Int($0.components.seconds) }
-    }
-}
-
-extension DeadLettersBody.Letter {
-    fileprivate init(_ letter: DeadLetter) {
-        self.init(
-            number: letter.number,
-            consumer: letter.consumer,
-            attempts: letter.attempts,
-            message: MessageBody(InboxMessage(letter.message), sequence: letter.sequence)
-        )
     }
 }
 

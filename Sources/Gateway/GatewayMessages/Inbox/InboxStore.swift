@@ -205,8 +205,7 @@ package final class InboxStore: Sendable {
 
     private func takeBatch(_ state: inout State) -> [Arrival] {
         var (batch, size): ([Arrival], Amount) = ([], .zero)
-        // A message that the journal refuses must not fail a whole batch again.
-        let limit = state.trouble?.isCausedByMessage == true ? .zero : Self.batchLimit
+        let limit = state.trouble?.maySpareSmallBatch == true ? .zero : Self.batchLimit
         while let next = state.waiting.first {
             size += Amount(messages: next.messages.count, bytes: next.bytes)
             guard batch.isEmpty || !size.exceeds(limit) else { break }
@@ -289,6 +288,11 @@ extension LanePosition {
 }
 
 extension JournalError {
+    /// Whether one arrival might be stored although a batch of them has failed.
+    fileprivate var maySpareSmallBatch: Bool {
+        if case .diskFull = self { true } else { isCausedByMessage }
+    }
+
     /// Whether another message might be stored although this one is refused.
     fileprivate var isCausedByMessage: Bool {
         switch self {
@@ -306,7 +310,7 @@ extension JournalMessage {
             carrier: message.carrier.rawValue,
             topic: message.topic,
             payload: message.payload,
-            isPing: message.isPing
+            isTransient: message.isPing
         )
     }
 }
@@ -318,7 +322,8 @@ extension InboxMessage {
             sender: message.sender,
             carrier: MessageCarrier(stored: message.carrier),
             payload: message.payload,
-            topic: message.topic
+            topic: message.topic,
+            mayBePing: message.isTransient
         )
     }
 }

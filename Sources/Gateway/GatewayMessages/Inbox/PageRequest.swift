@@ -117,7 +117,7 @@ struct InboxHistory: Sendable {
                     from: page.next,
                     limit: query.key == nil ? query.limit : Self.pieceMessages,
                     payloadBytes: MessagesRoute.payloadBytes,
-                    pings: query.pings,
+                    transient: query.pings,
                     topics: query.topics
                 )
             )

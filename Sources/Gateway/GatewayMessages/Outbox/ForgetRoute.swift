@@ -5,18 +5,17 @@ package import GatewayCluster
 import GatewayRequests
 import HTTP1
 package import HTTPServer
-import JSONText
 import Journal
 package import Memberlist
 import Serf
-import TextForms
 import Wire
 
 /// `POST /members/{name}/forget`: removes a member that died or left from the list of every pingd.
 ///
 /// Each node removes the member from its own list, ends its search for the member, and cancels the
-/// durable messages that wait for it. In a Serf cluster all members forget it (`serf force-leave
-/// -prune`); elsewhere, other programs with memberlist forget the dead by themselves.
+/// durable messages that wait for it, except those that follow their key. In a Serf cluster all
+/// members forget it (`serf force-leave -prune`); elsewhere, other programs with memberlist forget
+/// the dead by themselves. The route's preview counts those messages.
 package struct ForgetRoute: Sendable {
     let access: NodeAccess
     let history: MemberHistory
@@ -31,6 +30,7 @@ package struct ForgetRoute: Sendable {
 
     package func add(to router: inout Router) {
         router.on(.post, "/members/{name}/forget", for: .operate, handle: forget)
+        router.on(.get, "/members/{name}/forget/preview", for: .operate, handle: preview)
     }
 
     /// Answers the call of another member with a `MemberHistory.Removal`.
@@ -46,32 +46,31 @@ package struct ForgetRoute: Sendable {
     /// If the journal fails, they stay, and `GET /outbox` shows them.
     private func cancelMessages(for name: String) async -> CancelledBody? {
         // A node that is looking for its cluster does not know whether the member lives.
-        guard access.roster.isComplete, let freed = try? await outbox?.cancel(for: name),
-            freed != .zero
+        guard access.roster.isComplete,
+            let freed = try? await outbox?.cancel(for: name, sparingFollowing: true), freed != .zero
         else { return nil }
         return CancelledBody(freed, at: access.roster.localName)
     }
 
-    /// Asks the other members what waits for the member in their outboxes.
-    ///
-    /// The reply to `pingd.forget` is one word, which earlier releases compare whole.
-    private func messages(
-        for name: String,
-        at members: [String],
-        within timeout: Duration
-    ) async -> [CancelledBody] {
-        let escaped = name.utf8.map { "%" + UInt64($0).hexadecimal(digits: 2) }.joined()
-        let target = Array("/outbox?to=\(escaped)".utf8)
-        let replies = await access.callEach(.read, of: members, body: target, within: timeout)
-        return replies.compactMap { node, reply in
-            guard let bytes = try? reply.get(), let response = RemoteAnswer(bytes)?.response,
-                let messages = response.body.member("messages", { $0.plainUnsigned() }),
-                let size = response.body.member("bytes", { $0.plainUnsigned() }), messages > 0
-            else { return nil }
-            return CancelledBody(
-                node: node,
-                messages: Int(clamping: messages),
-                bytes: Int(clamping: size)
+    private func preview(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(5))
+        let name = request.parameters["name"] ?? ""
+        let snapshot = try access.roster.complete()
+        guard snapshot.member(named: name)?.isPresent != true else { throw .memberAlive(name) }
+        return .task(.journal(after: timeout)) { () async throws(Problem) in
+            var found = await OutboxInquiry(about: name, of: snapshot, access, within: timeout)
+            if let (all, following) = try await outbox?.waiting(for: name) {
+                found.waiting[snapshot.localName] = (all.held - following, following.messages)
+            }
+            let outboxes = found.waiting.sorted { $0.key < $1.key }.map { node, part in
+                ForgetPreviewBody.Outbox(
+                    node: node,
+                    cancelled: part.cancelled.messages,
+                    kept: part.kept
+                )
+            }
+            return Response(
+                json: ForgetPreviewBody(name: name, outboxes: outboxes, notKnown: found.notKnown)
             )
         }
     }
@@ -94,11 +93,10 @@ package struct ForgetRoute: Sendable {
         return .task(.journal(after: timeout)) {
             async let own = cancelMessages(for: name)
             let isPruned = await prune(name)
-            let others = await messages(
-                for: name,
-                at: snapshot.otherLiveMembers,
-                within: timeout / 3
-            )
+            // The reply to `pingd.forget` is one word, which earlier releases compare whole.
+            let others = await OutboxInquiry(about: name, of: snapshot, access, within: timeout / 3)
+                .waiting.filter { $0.value.cancelled.messages > 0 }
+                .map { CancelledBody($0.value.cancelled, at: $0.key) }
             var answers = await askOthers(in: snapshot, to: name, within: end - .now)
             let cancelled = await own.map { [$0] } ?? []
             answers[snapshot.localName] = .done(isPruned || !cancelled.isEmpty ? .removed : removal)

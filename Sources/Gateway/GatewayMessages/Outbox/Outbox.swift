@@ -97,6 +97,13 @@ package final class Outbox: Sendable {
         }
     }
 
+    /// Returns what waits for a member, and the part of it that follows its key.
+    func waiting(for name: String) async throws(Problem) -> (OutboxRecipient, following: Amount)? {
+        let first = try await journal.answer(to: .recipients(from: name, limit: 1)).first
+        guard let first, first.name == name else { return nil }
+        return (first, try await journal.answer(to: .following(for: name)))
+    }
+
     /// Why the messages for a member wait, if there are any.
     package func reason(for recipient: String) -> OutboxReason { delivery.reason(for: recipient) }
 
@@ -194,12 +201,18 @@ package final class Outbox: Sendable {
     /// Cancels the messages that wait for a member now, and returns how many they were.
     ///
     /// Batches that are on their way may arrive all the same.
-    func cancel(for recipient: String) async throws(Problem) -> Amount {
-        let end = journal.statistics.outboxNext
+    func cancel(for recipient: String, sparingFollowing: Bool) async throws(Problem) -> Amount {
+        var numbers = 0..<journal.statistics.outboxNext
         var total = Amount.zero
         while case let (copies, freed) = try await journal.answer(
-            to: .cancel(for: recipient, below: end, limit: Self.pageSize)
-        ), !copies.isEmpty {
+            to: .cancel(
+                for: recipient,
+                among: numbers,
+                sparesFollowing: sparingFollowing,
+                limit: Self.pageSize
+            )
+        ), let last = copies.last {
+            numbers = last.number + 1..<numbers.upperBound
             results.end(copies, as: .cancelled)
             total += freed
         }

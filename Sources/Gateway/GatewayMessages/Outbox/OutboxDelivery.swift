@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Counting
+package import Counting
 import Determinism
 import GatewayAPI
 import GatewayCluster
@@ -75,7 +75,8 @@ final class OutboxDelivery: Sendable {
         .counter("outbox_retries", "Failed attempts to deliver a durable message.") { $0.retries },
         .gauge(
             "journal_outdated",
-            "1 if members know messages of this node that its journal lacks."
+            "1 if members know messages of this node that its journal lacks.",
+            named: .journalOutdated
         ) { $0.isOutdated ? 1 : 0 },
     ]
 
@@ -368,4 +369,8 @@ final class OutboxDelivery: Sendable {
         _ = try? await journal.perform(.postpone(message.number, for: pause))
         try? await Task.sleep(for: pause)
     }
+}
+
+extension CountName {
+    package static let journalOutdated: Self = "journal-outdated"
 }

@@ -111,7 +111,8 @@ package final class OutboxReceiver: Sendable {
                 sender: sender,
                 carrier: .lane,
                 payload: $0.payload,
-                topic: $0.topic
+                topic: $0.topic,
+                mayBePing: false
             )
         }
         let positions = batch.entries.map {

@@ -30,10 +30,16 @@ package struct OutboxRoute: Sendable {
         try request.query.allow("to")
         let only = try request.query.single("to")
         guard let outbox else { throw .noJournal }
-        let all = try await Problem.fromJournal { () async throws(JournalError) in
-            guard let only else { return try await outbox.recipients() }
-            return try await outbox.journal.perform(.recipients(from: only, limit: 1))
-                .filter { $0.name == only }
+        var all: [OutboxRecipient] = []
+        var following: Amount?
+        if let only {
+            let waiting = try await outbox.waiting(for: only)
+            all = waiting.map { [$0.0] } ?? []
+            following = waiting?.following ?? .zero
+        } else {
+            all = try await Problem.fromJournal { () async throws(JournalError) in
+                try await outbox.recipients()
+            }
         }
         let now = WallClock.milliseconds
         let recipients = all.map { recipient in
@@ -48,16 +54,17 @@ package struct OutboxRoute: Sendable {
             )
         }
         let total = all.reduce(Amount.zero) { $0 + $1.held }
-        return Response(
-            json: OutboxBody(messages: total.messages, bytes: total.bytes, recipients: recipients)
-        )
+        var body = OutboxBody(messages: total.messages, bytes: total.bytes, recipients: recipients)
+        body.following = following?.messages
+        body.followingBytes = following?.bytes
+        return Response(json: body)
     }
 
     private func cancel(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
         guard let outbox else { throw .noJournal }
         let name = request.parameters["name"] ?? ""
-        let freed = try await outbox.cancel(for: name)
+        let freed = try await outbox.cancel(for: name, sparingFollowing: false)
         if freed == .zero, try await outbox.unknownMembers(among: [name]) != nil {
             throw .noSuchMember(name, in: roster.soFar.snapshot)
         }

@@ -4,22 +4,6 @@ import TextForms
 
 /// Named consumers of the inbox (docs/api/delivery.md); `Lease.swift` has what they work on.
 extension JournalOperation {
-    /// Deletes a consumer and its leases; its dead letters stay.
-    ///
-    /// Call `review()` afterwards. False if there is no such consumer.
-    package static func deleteConsumer(_ name: String) -> Self where Answer == Bool {
-        .writing { journal throws(StorageFailure) in
-            guard let index = journal.index(ofConsumer: name) else { return false }
-            let consumer = journal.state.consumers.remove(at: index)
-            let id = StoredValue.integer(consumer.id)
-            journal.state.backlog.formerConsumersLost += consumer.lost
-            try journal.connection.run("DELETE FROM lease WHERE consumer = ?", [id])
-            try journal.connection.run("DELETE FROM consumer WHERE id = ?", [id])
-            journal.state.backlog.reviewFrom = 0
-            return true
-        }
-    }
-
     /// Returns the consumers whose work does not get done.
     ///
     /// Those in `occasional` never count as absent, because they may come once an hour.
@@ -60,7 +44,7 @@ extension JournalOperation {
                 ConsumerStatus(
                     name: consumer.name,
                     topics: consumer.topics,
-                    next: max(consumer.next, state.oldest(pings: consumer.pings != nil)),
+                    next: max(consumer.next, state.oldest(transient: consumer.transient != nil)),
                     leased: consumer.leases,
                     behind: journal.behind(consumer),
                     lost: consumer.lost,
@@ -85,7 +69,7 @@ package struct ConsumerStatus: Equatable, Sendable {
     package var leased: Int
     /// Messages of the inbox that were not leased to it yet.
     package var behind: UInt64
-    /// Messages that were deleted before it had acknowledged them, pings not counted.
+    /// Messages that were deleted before it had acknowledged them, transient ones not counted.
     package var lost: UInt64 = 0
     /// The time since it has learnt of its last loss; zero while it does not know of it.
     package var sinceLoss: Duration?
@@ -122,10 +106,10 @@ struct Consumer: Equatable, Sendable {
     var next: UInt64
     /// Leased messages that it has not acknowledged.
     var leases: Int = 0
-    /// Stored messages from `next` on that it wants, pings not counted.
+    /// Stored messages from `next` on that it wants, transient ones not counted.
     var waiting: Int = 0
-    /// How many pings the inbox has received before `next`; `nil` if the consumer leaves them out.
-    var pings: UInt64?
+    /// Transient messages that came before `next`; `nil` if the consumer leaves them out.
+    var transient: UInt64?
     /// See `ConsumerStatus.lost`.
     private(set) var lost: UInt64 = 0
     /// Lost messages that no lease has reported yet.
@@ -140,7 +124,7 @@ struct Consumer: Equatable, Sendable {
     func wants(_ topic: String?) -> Bool { topics.isEmpty || topic.map(topics.contains) == true }
 
     mutating func add(waiting count: Int, at now: Int64) {
-        if !hasWork { idleSince = now }
+        if !hasWork, count > 0 { idleSince = now }
         waiting += count
     }
 
@@ -179,7 +163,7 @@ extension Consumer {
                 next: try row.number(3),
                 leases: try row.count(4),
                 waiting: try row.count(5),
-                pings: try row.optionalNumber(6),
+                transient: try row.optionalNumber(6),
                 lost: try row.number(7),
                 untold: try row.number(8),
                 lostAt: try row.optionalInteger(9),
@@ -193,7 +177,7 @@ extension Consumer {
             "INSERT OR REPLACE INTO consumer (\(Self.columns)) VALUES (?,?,?,?,?,?,?,?,?,?,?)",
             [
                 .integer(id), .name(name), .name(topics.joined(separator: " ")), .number(next),
-                .count(leases), .count(waiting), .number(pings), .number(lost), .number(untold),
+                .count(leases), .count(waiting), .number(transient), .number(lost), .number(untold),
                 .time(lostAt), .integer(idleSince),
             ]
         )
@@ -211,15 +195,16 @@ extension JournalTransaction {
         of topics: [String],
         from start: ConsumerStart
     ) throws(StorageFailure) -> Int {
+        let first = max(state.oldest(), takeBookmark(of: name, topics: topics) ?? 0)
         var consumer = Consumer(
             id: (state.consumers.last?.id ?? 0) + 1,
             name: name,
             topics: topics,
-            next: start == .oldest ? state.oldest() : state.inboxNext,
+            next: start == .oldest ? first : state.inboxNext,
             idleSince: now
         )
         if start == .oldest {
-            consumer.waiting = try storedMessages(of: topics)
+            consumer.waiting = try storedMessages(of: topics, from: first)
             state.backlog.reviewFrom = 0
         }
         try consumer.save(connection)
@@ -227,21 +212,29 @@ extension JournalTransaction {
         return state.consumers.count - 1
     }
 
-    private func storedMessages(of topics: [String]) throws(StorageFailure) -> Int {
-        guard !topics.isEmpty else { return state.messages.messages }
+    /// Counts the messages of these topics from number `first` on, without transient ones.
+    func storedMessages(of topics: [String], from first: UInt64) throws(StorageFailure) -> Int {
+        let select = """
+            SELECT ifnull(sum(last + 1 - max(first, ?1)), 0) FROM segment WHERE last >= ?1
+            """
+        guard !topics.isEmpty else {
+            if first <= state.oldest() { return state.messages.messages }
+            return try connection.row(select, [.number(first)])?.count(0) ?? 0
+        }
         var count = 0
         for topic in topics {
-            count +=
-                try connection.row(
-                    "SELECT ifnull(sum(last - first + 1), 0) FROM segment WHERE topic = ?",
-                    [.name(topic)]
-                )?.count(0) ?? 0
+            let row = try connection.row(
+                select + " AND topic = ?2",
+                [.number(first), .name(topic)]
+            )
+            count += try row?.count(0) ?? 0
         }
         return count
     }
 
     /// How many stored messages were not leased to the consumer yet.
     func behind(_ consumer: Consumer) -> UInt64 {
-        UInt64(clamping: consumer.waiting) + (consumer.pings.map(state.pings.left(after:)) ?? 0)
+        UInt64(clamping: consumer.waiting)
+            + (consumer.transient.map(state.transient.left(after:)) ?? 0)
     }
 }

@@ -33,17 +33,17 @@ extension JournalOperation {
     /// Reads the messages from number `first` on, oldest first.
     ///
     /// A page ends after `limit` messages, or with the message whose payload reaches
-    /// `payloadBytes`. With `topics`, it has only their messages, and so no pings.
+    /// `payloadBytes`. With `topics`, it has only their messages, and no transient one.
     package static func page(
         from first: UInt64,
         limit: Int,
         payloadBytes: Int,
-        pings: Bool = true,
+        transient: Bool = true,
         topics: [String] = []
     ) -> Self where Answer == JournalPage {
         .reading { journal throws(StorageFailure) in
             let size = Amount(messages: limit, bytes: payloadBytes)
-            return try journal.page(from: first, size, pings: pings, topics: topics)
+            return try journal.page(from: first, size, transient: transient, topics: topics)
         }
     }
 }
@@ -52,7 +52,7 @@ extension JournalOperation {
 private struct InboxAppender {
     private var streams: StreamCursor = StreamCursor()
     private var segment: NewSegment?
-    private var pings: [JournalPage.Entry] = []
+    private var transient: [JournalPage.Entry] = []
     /// The peers that have sent a durable message which the inbox refused.
     private var refused: Set<String> = []
 
@@ -70,8 +70,8 @@ private struct InboxAppender {
         }
         let number = journal.state.inboxNext
         journal.state.inboxNext = number + 1
-        if message.isPing {
-            pings.append(JournalPage.Entry(sequence: number, message: message))
+        if message.isTransient, !isDurable {
+            transient.append(JournalPage.Entry(sequence: number, message: message))
         } else if segment?.append(message, as: number, isDurable: isDurable) != true {
             try storeSegment(in: &journal)
             segment = NewSegment(message, as: number, isDurable: isDurable)
@@ -81,7 +81,7 @@ private struct InboxAppender {
 
     mutating func finish(in journal: inout JournalTransaction) throws(StorageFailure) {
         try storeSegment(in: &journal)
-        try journal.store(pings: pings)
+        try journal.store(transient: transient)
         try streams.save(in: &journal)
     }
 
@@ -110,25 +110,25 @@ extension JournalTransaction {
     func page(
         from first: UInt64,
         _ size: Amount,
-        pings: Bool,
+        transient: Bool,
         topics: [String]
     ) throws(StorageFailure) -> JournalPage {
-        let (first, withPings) = (min(first, UInt64(Int64.max)), pings && topics.isEmpty)
+        let (first, withTransient) = (min(first, UInt64(Int64.max)), transient && topics.isEmpty)
         var page = PageBuilder(size, next: state.inboxNext)
         for segment in try segments(from: first, beyond: size.messages, topics: topics) {
             guard page.hasRoom(for: max(first, segment.first)) else { break }
             try read(segment, from: first) { page.add($0) }
             if page.next != state.inboxNext { break }
         }
-        if withPings, state.pings.messages > 0 {
-            page = page.merged(with: try self.pings(from: first, size))
+        if withTransient, state.transient.messages > 0 {
+            page = page.merged(with: try self.transient(from: first, size))
         }
         return JournalPage(
             entries: page.entries,
             next: page.next,
-            oldest: state.oldest(pings: withPings),
+            oldest: state.oldest(transient: withTransient),
             first: state.inboxFirst,
-            deleted: max(try lastDeleted(of: topics), withPings ? state.pings.deleted : 0)
+            deleted: max(try lastDeleted(of: topics), withTransient ? state.transient.deleted : 0)
         )
     }
 

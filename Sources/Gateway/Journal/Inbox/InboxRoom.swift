@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What one room of the inbox holds: that of messages, or that of pings and pongs.
+/// What one room of the inbox holds: that of transient messages, or that of all others.
 ///
-/// Each room deletes its own messages, so that a demonstration pushes out no message of an
-/// application. Both share the numbers of the inbox. With the counters here nothing has to count
-/// rows, however many there are.
+/// Each room deletes its own messages, so that transient ones push out no other. Both share the
+/// numbers of the inbox. With the counters here nothing has to count rows, however many there are.
 package struct InboxRoom: Equatable, Sendable {
     /// Stored messages.
     package internal(set) var messages = 0
@@ -45,8 +44,8 @@ package struct InboxRoom: Equatable, Sendable {
     func forgotten(after count: UInt64) -> UInt64 { max(count, forgotten) - count }
 
     mutating func add(_ numbers: ClosedRange<UInt64>, bytes size: Int) {
-        if messages == 0 { oldest = numbers.lowerBound }
-        newest = numbers.upperBound
+        oldest = min(first ?? .max, numbers.lowerBound)
+        newest = max(newest, numbers.upperBound)
         messages += numbers.count
         bytes += size
         received += UInt64(numbers.count)

@@ -10,8 +10,8 @@ package struct JournalMessage: Equatable, Sendable {
     package var carrier: String
     package var topic: String?
     package var payload: [UInt8]
-    /// Whether the message belongs to the ping/pong game, which has a room of its own.
-    package var isPing: Bool
+    /// Whether the message is owed to no reader. A durable message is never stored as transient.
+    package var isTransient: Bool
 
     package init(
         receivedAtUnixMilliseconds: Int64,
@@ -19,14 +19,14 @@ package struct JournalMessage: Equatable, Sendable {
         carrier: String,
         topic: String? = nil,
         payload: [UInt8],
-        isPing: Bool = false
+        isTransient: Bool = false
     ) {
         self.receivedAtUnixMilliseconds = receivedAtUnixMilliseconds
         self.sender = sender
         self.carrier = carrier
         self.topic = topic
         self.payload = payload
-        self.isPing = isPing
+        self.isTransient = isTransient
     }
 
     /// Bytes that the message counts for: its fields and 64 for the row.
@@ -38,13 +38,13 @@ package struct JournalMessage: Equatable, Sendable {
 
 extension JournalMessage {
     /// Reads the columns received, sender, carrier, payload, beginning at `column`.
-    init(_ row: StoredRow, from column: Int, isPing: Bool = false) throws(StorageFailure) {
+    init(_ row: StoredRow, from column: Int, isTransient: Bool = false) throws(StorageFailure) {
         self.init(
             receivedAtUnixMilliseconds: try row.integer(column),
             sender: try row.optionalName(column + 1),
             carrier: try row.name(column + 2),
             payload: try row.bytes(column + 3),
-            isPing: isPing
+            isTransient: isTransient
         )
     }
 

@@ -10,8 +10,8 @@ extension JournalOperation {
     /// message that is not acknowledged within `duration` is leased again, and becomes a dead
     /// letter after `JournalLimits.deliveryAttempts`. The answer ends after `limit` messages, or
     /// with the message whose payload reaches `payloadBytes`. A new consumer begins at `start`, and
-    /// keeps its `topics`. Without `pings`, the pings and pongs that the consumer passes are not
-    /// leased to it later.
+    /// keeps its `topics`. Without `transient`, the transient messages that the consumer passes are
+    /// not leased to it later.
     package static func lease(
         to name: String,
         from start: ConsumerStart = .oldest,
@@ -19,7 +19,7 @@ extension JournalOperation {
         limit: Int,
         payloadBytes: Int,
         for duration: Duration,
-        pings: Bool = true
+        transient: Bool = true
     ) -> Self where Answer == LeaseAnswer {
         let topics = Set(topics).sorted()
         return .writing(bytes: name.utf8.count) { journal throws(StorageFailure) in
@@ -38,7 +38,7 @@ extension JournalOperation {
                 room: Amount(messages: limit, bytes: payloadBytes),
                 ends: journal.state.clock.after(duration)
             )
-            return .leased(try leasing.run(withPings: pings, in: &journal))
+            return .leased(try leasing.run(withTransient: transient, in: &journal))
         }
     }
 
@@ -120,6 +120,8 @@ package enum LeaseAnswer: Equatable, Sendable {
 private struct Leasing {
     /// Messages that one lease turns into dead letters; the next lease continues with the others.
     private static let deadAtOnce: Int = 1_000
+    /// When a message that has found no room among the dead letters is looked at again.
+    private static let postponement: Duration = .seconds(10)
 
     /// The place of the consumer in `JournalState.consumers`.
     let index: Int
@@ -127,7 +129,13 @@ private struct Leasing {
     var room: Amount
     /// When the lease expires, in the journal's time.
     let ends: Int64
-    private var lease: Lease = Lease()
+    private var lease = Lease()
+    /// The new leases. They are stored at the end: one of no duration would be found expired again.
+    private var ranges: [LeasedRange] = []
+    /// The messages that are leased for the first time.
+    private var fetched: [ClosedRange<UInt64>] = []
+    /// The messages that have had all their attempts.
+    private var exhausted: [ClosedRange<UInt64>] = []
 
     init(index: Int, room: Amount, ends: Int64) {
         (self.index, self.room, self.ends) = (index, room, ends)
@@ -135,14 +143,25 @@ private struct Leasing {
 
     private var isFull: Bool { room.messages <= 0 || room.bytes <= 0 }
 
-    mutating func run(withPings: Bool, in journal: inout JournalTransaction)
+    mutating func run(withTransient: Bool, in journal: inout JournalTransaction)
         throws(StorageFailure) -> Lease
     {
-        try choosePings(withPings, in: &journal)
-        try leaseExpired(in: &journal)
-        let isSorted = lease.entries.isEmpty
-        try leaseNew(in: &journal)
-        if !isSorted { lease.entries.sort { $0.sequence < $1.sequence } }
+        try chooseTransient(withTransient, in: &journal)
+        let consumer = journal.state.consumers[index]
+        if journal.behind(consumer) > 0, consumer.leases < journal.limits.leasesPerConsumer {
+            try leaseExpired(onlyUrgent: true, in: &journal)
+            try leaseNew(in: &journal)
+            try leaseExpired(onlyUrgent: false, in: &journal)
+        } else {
+            try leaseExpired(onlyUrgent: false, in: &journal)
+            try leaseNew(in: &journal)
+        }
+        for range in ranges { try journal.addLease(range, to: index) }
+        for numbers in exhausted { try journal.review(numbers) }
+        for numbers in fetched { try journal.noteFetch(of: numbers) }
+        if ranges.count > fetched.count {
+            lease.entries.sort { $0.sequence < $1.sequence }
+        }
         journal.state.consumers[index].idleSince = journal.now
         lease.lost += journal.state.consumers[index].tell(at: journal.now)
         lease.behind = journal.behind(journal.state.consumers[index])
@@ -152,88 +171,117 @@ private struct Leasing {
         return lease
     }
 
-    /// Has the consumer leave pings out from now on, or get those from its position on.
-    private mutating func choosePings(_ isWanted: Bool, in journal: inout JournalTransaction)
+    /// Has the consumer leave transient messages out from now on, or get them from its position on.
+    private mutating func chooseTransient(_ isWanted: Bool, in journal: inout JournalTransaction)
         throws(StorageFailure)
     {
-        let (consumer, pings) = (journal.state.consumers[index], journal.state.pings)
+        let (consumer, transient) = (journal.state.consumers[index], journal.state.transient)
         guard isWanted, consumer.topics.isEmpty else {
-            return journal.state.consumers[index].pings = nil
+            return journal.state.consumers[index].transient = nil
         }
-        if let count = consumer.pings {
-            lease.lost += pings.forgotten(after: count)
-            return journal.state.consumers[index].pings = max(count, pings.forgotten)
+        if let count = consumer.transient {
+            lease.lost += transient.forgotten(after: count)
+            return journal.state.consumers[index].transient = max(count, transient.forgotten)
         }
         // Counts rows, but only when a consumer is new or changes its mind, and a small room.
         let row = try journal.connection.row(
             "SELECT count(*) FROM ping WHERE sequence >= ?",
             [.number(consumer.next)]
         )
-        journal.state.consumers[index].pings = pings.received - (try row?.number(0) ?? 0)
+        journal.state.consumers[index].transient = transient.received - (try row?.number(0) ?? 0)
     }
 
     /// Leases again what was not acknowledged in time, beginning with what expired first.
-    private mutating func leaseExpired(in journal: inout JournalTransaction) throws(StorageFailure)
+    ///
+    /// - `onlyUrgent`: leaves out what must let new messages go first; see `firstUrgentLease`.
+    private mutating func leaseExpired(onlyUrgent: Bool, in journal: inout JournalTransaction)
+        throws(StorageFailure)
     {
-        // Added at the end: a lease of no duration would be found expired again.
-        var renewed: [LeasedRange] = []
-        while !isFull, lease.dead < Self.deadAtOnce, let range = try journal.firstLease(of: index),
+        while !isFull, exhausted.reduce(0, { $0 + $1.count }) < Self.deadAtOnce,
+            let range = try onlyUrgent
+                ? journal.firstUrgentLease(of: index, lasting: ends - journal.now)
+                : journal.firstLease(of: index),
             range.ends <= journal.now
         {
             let isDead = range.attempt >= journal.limits.deliveryAttempts
             let size = isDead ? Amount(messages: Self.deadAtOnce, bytes: 8 << 20) : room
             let (entries, numbers) = try journal.messages(of: range, size)
             _ = try journal.removeLeases(within: numbers, of: index)
-            let lost = numbers.count - entries.count
-            lease.lost += UInt64(lost)
-            if !range.arePings { journal.state.consumers[index].lose(lost, at: journal.now) }
-            guard isDead else {
-                renewed += add(entries, attempt: range.attempt + 1)
-                continue
+            lose(numbers.count - entries.count, of: range, in: &journal)
+            if isDead {
+                try giveUp(entries, of: range, in: &journal)
+                exhausted.append(numbers)
+            } else {
+                ranges += add(entries, attempt: range.attempt + 1)
             }
-            let name = journal.state.consumers[index].name
-            for entry in entries {
-                try journal.addDeadLetter(entry, of: name, attempts: range.attempt)
-            }
-            lease.dead += entries.count
-            try journal.review(numbers)
         }
-        for range in renewed { try journal.addLease(range, to: index) }
+    }
+
+    /// Turns messages of a range into dead letters.
+    private mutating func giveUp(
+        _ entries: [JournalPage.Entry],
+        of range: LeasedRange,
+        in journal: inout JournalTransaction
+    ) throws(StorageFailure) {
+        let name = journal.state.consumers[index].name
+        var postponed: [Lease.Entry] = []
+        for entry in entries {
+            switch try journal.addDeadLetter(entry, of: name, attempts: range.attempt) {
+            case .deadLetter: lease.dead += 1
+            case .lost: lose(1, of: range, in: &journal)
+            case .postponed: postponed.append(Lease.Entry(entry, attempt: range.attempt))
+            }
+        }
+        let later = journal.state.clock.after(Self.postponement)
+        ranges += LeasedRange.ranges(of: postponed, ends: later)
+    }
+
+    private mutating func lose(
+        _ count: Int,
+        of range: LeasedRange,
+        in journal: inout JournalTransaction
+    ) {
+        lease.lost += UInt64(count)
+        if !range.areTransient { journal.state.consumers[index].lose(count, at: journal.now) }
     }
 
     /// Leases messages that the consumer has not had yet.
     private mutating func leaseNew(in journal: inout JournalTransaction) throws(StorageFailure) {
         let consumer = journal.state.consumers[index]
-        room.messages = min(room.messages, journal.limits.leasesPerConsumer - consumer.leases)
-        guard !isFull else { return }
+        let held = ranges.reduce(consumer.leases) { $0 + $1.numbers.count }
+        let count = min(room.messages, journal.limits.leasesPerConsumer - held)
+        guard !isFull, count > 0 else { return }
         let page = try journal.page(
             from: consumer.next,
-            room,
-            pings: consumer.pings != nil,
+            Amount(messages: count, bytes: room.bytes),
+            transient: consumer.transient != nil,
             topics: consumer.topics
         )
-        let ranges = add(page.entries, attempt: 1)
-        for range in ranges {
-            try journal.addLease(range, to: index)
-            if range.arePings {
-                journal.state.consumers[index].pings? += UInt64(range.numbers.count)
+        for range in add(page.entries, attempt: 1) {
+            ranges.append(range)
+            if range.areTransient {
+                journal.state.consumers[index].transient? += UInt64(range.numbers.count)
             } else {
                 journal.state.consumers[index].waiting -= range.numbers.count
+                fetched.append(range.numbers)
             }
         }
         journal.state.consumers[index].next = page.next
-        for range in ranges where !range.arePings { try journal.noteFetch(of: range.numbers) }
     }
 
     /// Adds messages to the lease, and returns their ranges.
     private mutating func add(_ entries: [JournalPage.Entry], attempt: Int) -> [LeasedRange] {
-        let leased = entries.map {
-            Lease.Entry(sequence: $0.sequence, attempt: attempt, message: $0.message)
-        }
+        let leased = entries.map { Lease.Entry($0, attempt: attempt) }
         let bytes = entries.reduce(0) { $0 + $1.message.payload.count }
         room -= Amount(messages: entries.count, bytes: bytes)
         if lease.entries.isEmpty { lease.entries = leased } else { lease.entries += leased }
         return LeasedRange.ranges(of: leased, ends: ends)
+    }
+}
+
+extension Lease.Entry {
+    fileprivate init(_ entry: JournalPage.Entry, attempt: Int) {
+        self.init(sequence: entry.sequence, attempt: attempt, message: entry.message)
     }
 }
 

@@ -8,7 +8,7 @@ struct LeasedRange: Equatable, Sendable {
     /// When the lease expires, in the journal's time.
     var ends: Int64
     var attempt: Int
-    let arePings: Bool
+    let areTransient: Bool
 
     /// Joins the consecutive messages of a lease.
     static func ranges(of entries: [Lease.Entry], ends: Int64) -> [LeasedRange] {
@@ -16,15 +16,20 @@ struct LeasedRange: Equatable, Sendable {
         var start = 0
         for index in entries.indices {
             let (number, attempt) = (entries[index].sequence, entries[index].attempt)
-            let (next, isPing) = (index + 1, entries[index].message.isPing)
+            let (next, isTransient) = (index + 1, entries[index].message.isTransient)
             if next < entries.count, entries[next].sequence == number + 1,
-                entries[next].attempt == attempt, entries[next].message.isPing == isPing
+                entries[next].attempt == attempt, entries[next].message.isTransient == isTransient
             {
                 continue
             }
             let numbers = entries[start].sequence...number
             ranges.append(
-                LeasedRange(numbers: numbers, ends: ends, attempt: attempt, arePings: isPing)
+                LeasedRange(
+                    numbers: numbers,
+                    ends: ends,
+                    attempt: attempt,
+                    areTransient: isTransient
+                )
             )
             start = next
         }
@@ -41,7 +46,7 @@ extension LeasedRange {
         let (first, last) = (try row.number(0), try row.number(1))
         guard first <= last, last < Int64.max else { throw .malformed("a lease has no messages") }
         (numbers, ends, attempt) = (first...last, try row.integer(2), try row.count(3))
-        arePings = try row.integer(4) != 0
+        areTransient = try row.integer(4) != 0
     }
 }
 
@@ -56,7 +61,7 @@ extension JournalTransaction {
             [
                 .integer(state.consumers[index].id), .number(range.numbers.lowerBound),
                 .number(range.numbers.upperBound), .integer(range.ends), .count(range.attempt),
-                .count(range.arePings ? 1 : 0),
+                .count(range.areTransient ? 1 : 0),
             ]
         )
         state.consumers[index].leases += range.numbers.count
@@ -114,11 +119,35 @@ extension JournalTransaction {
 
     /// Returns the lease that expires first.
     func firstLease(of index: Int) throws(StorageFailure) -> LeasedRange? {
+        try firstLease(of: index, where: "", [])
+    }
+
+    /// Returns the first expired lease that goes before new messages.
+    ///
+    /// A message that has failed once does, because its worker may have crashed. One that has
+    /// failed twice lets new messages go first, or jobs that hang would occupy their workers for
+    /// ever. It does so for at most 2^attempts leases of `milliseconds`, so no backlog starves it.
+    func firstUrgentLease(of index: Int, lasting milliseconds: Int64)
+        throws(StorageFailure) -> LeasedRange?
+    {
+        try firstLease(
+            of: index,
+            where: """
+                AND ends <= ?2
+                AND (attempt < 2 OR attempt >= ?3 OR ends + (?4 << min(attempt, 10)) <= ?2)
+                """,
+            [.integer(now), .count(limits.deliveryAttempts), .integer(milliseconds)]
+        )
+    }
+
+    private func firstLease(of index: Int, where condition: String, _ values: [StoredValue])
+        throws(StorageFailure) -> LeasedRange?
+    {
         guard state.consumers[index].leases > 0 else { return nil }
         var first: LeasedRange?
         try connection.scan(
-            LeasedRange.select + " ORDER BY ends, sequence",
-            [.integer(state.consumers[index].id)]
+            "\(LeasedRange.select) \(condition) ORDER BY ends, sequence",
+            [.integer(state.consumers[index].id)] + values
         ) { row throws(StorageFailure) in
             first = try LeasedRange(row)
             return false
@@ -134,7 +163,7 @@ extension JournalTransaction {
     {
         let (first, last) = (range.numbers.lowerBound, range.numbers.upperBound)
         let size = Amount(messages: min(size.messages, range.numbers.count), bytes: size.bytes)
-        let page = try page(from: first, size, pings: range.arePings, topics: [])
+        let page = try page(from: first, size, transient: range.areTransient, topics: [])
         let entries = page.entries.filter { $0.sequence <= last }
         let isFull = entries.count == size.messages || page.next <= last
         return (entries, first...(isFull ? entries.last?.sequence ?? last : last))

@@ -4,6 +4,7 @@
 ///
 /// A message is *owed* while a consumer has not acknowledged it, and a durable one also while no
 /// reader has fetched it. Owed messages are the *backlog*; of the others only the recent ones stay.
+/// Each deletion keeps the rule of docs/operate/journal.md, "When a durable message is deleted".
 extension JournalOperation {
     /// Goes on to review the segments after a consumer was deleted; false once all are reviewed.
     package static func review() -> Self where Answer == Bool {
@@ -81,24 +82,27 @@ extension JournalTransaction {
     // MARK: Holds
 
     /// Stores a new segment, and tells the consumers that want it.
-    mutating func store(_ new: NewSegment) throws(StorageFailure) {
+    ///
+    /// - `wasFetched`: whether a reader has had the messages before, as it has a dead letter.
+    mutating func store(_ new: NewSegment, wasFetched: Bool = false) throws(StorageFailure) {
         var segment = Segment(
             first: new.first,
             last: new.last,
             size: new.amount.bytes,
             topic: new.head.topic,
             isDurable: new.isDurable,
-            unread: new.isDurable ? new.amount.messages : 0,
+            unread: new.isDurable && !wasFetched ? new.amount.messages : 0,
             hold: .durable
         )
         for index in state.consumers.indices where state.consumers[index].wants(segment.topic) {
-            state.consumers[index].add(waiting: segment.count, at: now)
+            let count = segment.count(from: state.consumers[index].next)
+            state.consumers[index].add(waiting: count, at: now)
         }
         if !segment.isDurable { segment.hold = try isOwed(segment) ? .owed : .recent }
         try insert(segment, with: new)
         state.messages.add(segment.first...segment.last, bytes: segment.size)
         state.backlog.add(segment.amount, to: segment.hold)
-        if segment.isDurable { try addUnread(segment.count, of: segment.topic) }
+        if segment.unread > 0 { try addUnread(segment.unread, of: segment.topic) }
     }
 
     private func isOwed(_ segment: Segment) throws(StorageFailure) -> Bool {
@@ -157,7 +161,7 @@ extension JournalTransaction {
     /// They leave a tenth of the inbox to other messages, which would otherwise be lost on arrival.
     /// They may always take half of it, so that a flood of others cannot keep them out. One always
     /// fits, or a message above the limit would hold up its sender's outbox until it expires.
-    private func hasRoom(forDurable more: Amount) -> Bool {
+    func hasRoom(forDurable more: Amount) -> Bool {
         state.backlog.durable.messages + more.messages == 1
             || !shortage(forDurable: more).exceeds(.zero)
     }
@@ -168,10 +172,17 @@ extension JournalTransaction {
         return state.backlog.durable + more - room
     }
 
+    /// The dead letters that have outgrown their own room, and so hold up senders.
+    var overflow: Amount {
+        guard state.deadLetters.exceeds(limits.deadLetters) else { return .zero }
+        return Amount.max(Amount(messages: 1, bytes: 0), state.deadLetters - limits.deadLetters)
+    }
+
     /// Returns whether there is room, for which it deletes the oldest messages without readers.
-    mutating func makeRoom(forDurable more: Amount) throws(StorageFailure) -> Bool {
+    mutating func makeRoom(forDurable arriving: Amount) throws(StorageFailure) -> Bool {
+        let more = arriving + overflow
         if hasRoom(forDurable: more) { return true }
-        for hold in [Segment.Hold.owed, .durable] {
+        for hold in [Segment.Hold.owed, .durable] where hold == .owed || limits.discardsAbandoned {
             while !hasRoom(forDurable: more), let segment = try oldest(hold),
                 try isAbandoned(segment)
             {
@@ -203,7 +214,19 @@ extension JournalTransaction {
         while state.messages.amount.exceeds(limits.inbox), let segment = try oldest(.owed) {
             try drop(segment, until: state.messages.amount - limits.inbox)
         }
-        try trimPings()
+        try trimTransient()
+        if diskRoom < limits.batchBytes { try freePages() }
+    }
+
+    /// What one transaction deletes for a full disk; more might not fit into the log.
+    private static let freedAtOnce: Amount = Amount(messages: 1_000, bytes: 1 << 20)
+
+    /// Deletes durable messages that all readers have had, so that new ones can take their pages.
+    private mutating func freePages() throws(StorageFailure) {
+        let goal = Amount.max(limits.lastPage, state.backlog.fetched - Self.freedAtOnce)
+        while state.backlog.fetched.exceeds(goal), let segment = try firstFetched() {
+            if try !review(segment) { try drop(segment, until: state.backlog.fetched - goal) }
+        }
     }
 
     /// Returns the next segment that no reader needs and that must go, and how much must go.
@@ -217,15 +240,18 @@ extension JournalTransaction {
             return (segment, recent - limits.recent)
         }
         guard fetched.exceeds(limits.recent) || all.exceeds(limits.inbox) else { return nil }
-        let first = try segments("WHERE hold > 0 ORDER BY hold") { _ in true }
         if fetched.exceeds(limits.recent) {
-            return first.first.map { ($0, fetched - limits.recent) }
+            return try firstFetched().map { ($0, fetched - limits.recent) }
         }
-        let candidates = first + (try oldest(.recent).map { [$0] } ?? [])
+        let candidates = [try firstFetched(), try oldest(.recent)].compactMap(\.self)
         return candidates.min { $0.last < $1.last }.map { ($0, all - limits.inbox) }
     }
 
-    private func oldest(_ hold: Segment.Hold) throws(StorageFailure) -> Segment? {
+    private func firstFetched() throws(StorageFailure) -> Segment? {
+        try segments("WHERE hold > 0 ORDER BY hold") { _ in true }.first
+    }
+
+    func oldest(_ hold: Segment.Hold) throws(StorageFailure) -> Segment? {
         try segments("WHERE hold = ? ORDER BY last", [hold.stored]) { _ in true }.first
     }
 

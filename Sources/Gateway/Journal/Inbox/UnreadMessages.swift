@@ -73,6 +73,30 @@ extension JournalTransaction {
         )
     }
 
+    /// Counts the unread messages that a consumer wants and has not passed.
+    func unreadMessages(ahead consumer: Consumer) throws(StorageFailure) -> Int {
+        var count = consumer.topics.isEmpty ? state.backlog.unread : 0
+        for topic in consumer.topics {
+            let row = try connection.row(
+                "SELECT messages FROM unread WHERE topic = ?",
+                [.name(topic)]
+            )
+            count += try row?.count(0) ?? 0
+        }
+        // A consumer that began with the next message has passed the unread ones before it.
+        try connection.scan(
+            Segment.select + " WHERE hold = ? AND unread > 0 ORDER BY last",
+            [Segment.Hold.durable.stored]
+        ) { row throws(StorageFailure) in
+            let segment = try Segment(row)
+            if consumer.wants(segment.topic) {
+                count -= max(0, segment.unread - segment.count(from: consumer.next))
+            }
+            return segment.last < consumer.next
+        }
+        return count
+    }
+
     /// Notes that unread messages were deleted.
     mutating func loseUnread(_ count: Int, of topic: String?) throws(StorageFailure) {
         guard count > 0 else { return }

@@ -16,6 +16,13 @@ package struct FollowingMessage: Equatable, Sendable {
 
     private static let prefix: String = "outbox follows "
 
+    /// Is true of a row of the table `outbox` that has a choice.
+    static let condition: String = """
+        EXISTS (SELECT 1 FROM number AS n
+        WHERE n.name >= CAST(printf('\(prefix)%016x', outbox.number) AS BLOB)
+        AND n.name < CAST(printf('\(prefix)%016x', outbox.number + 1) AS BLOB))
+        """
+
     /// The name of a message's row without the choice; names sort like numbers.
     fileprivate static func row(_ number: UInt64) -> String {
         prefix + number.hexadecimal(digits: 16)
@@ -58,6 +65,20 @@ extension JournalOperation {
                     choice: try row.name(3)
                 )
             }
+        }
+    }
+
+    /// Returns how much of what waits for a recipient has a choice.
+    package static func following(for recipient: String) -> Self where Answer == Amount {
+        .reading { journal throws(StorageFailure) in
+            let row = try journal.connection.row(
+                """
+                SELECT count(*), ifnull(sum(size), 0) FROM outbox
+                WHERE recipient = ? AND fate = 0 AND \(FollowingMessage.condition)
+                """,
+                [.name(recipient)]
+            )
+            return Amount(messages: try row?.count(0) ?? 0, bytes: try row?.count(1) ?? 0)
         }
     }
 

@@ -135,15 +135,28 @@ extension JournalOperation {
         }
     }
 
-    /// Ends the waiting of a recipient's oldest messages below number `end`, at most `limit`, and
+    /// Ends the waiting of a recipient's oldest messages among `numbers`, at most `limit`, and
     /// returns them.
-    package static func cancel(for recipient: String, below end: UInt64, limit: Int) -> Self
-    where Answer == (copies: [OutboxCopy], freed: Amount) {
+    ///
+    /// - `sparesFollowing`: leaves the messages that may get another recipient.
+    package static func cancel(
+        for recipient: String,
+        among numbers: Range<UInt64>,
+        sparesFollowing: Bool,
+        limit: Int
+    ) -> Self where Answer == (copies: [OutboxCopy], freed: Amount) {
         .writing { journal throws(StorageFailure) in
             let before = journal.state.outbox
             let copies = try journal.complete(
-                "recipient = ? AND fate = 0 AND number < ? ORDER BY number LIMIT ?",
-                [.name(recipient), .number(end), .count(max(0, limit))],
+                """
+                recipient = ? AND fate = 0 AND number >= ? AND number < ?
+                \(sparesFollowing ? "AND NOT " + FollowingMessage.condition : "")
+                ORDER BY number LIMIT ?
+                """,
+                [
+                    .name(recipient), .number(numbers.lowerBound), .number(numbers.upperBound),
+                    .count(max(0, limit)),
+                ],
                 as: .cancelled
             )
             return (copies, before - journal.state.outbox)

@@ -7,7 +7,9 @@ package struct DiskSpace {
     /// Stands for the size of a disk that reports none.
     private static let unknown: Int = .max / 2
 
-    /// Bytes that this process may still write.
+    /// Bytes that any user may still write.
+    ///
+    /// Root gets no more: `f_bfree` of ext4 includes blocks that the file system keeps for itself.
     package let free: Int
     /// Free bytes that new messages leave, because leases and acknowledgements are writes too.
     ///
@@ -23,7 +25,7 @@ package struct DiskSpace {
         func bytes(_ blocks: UInt) -> Int {
             min(Self.unknown, Int(clamping: blocks &* status.f_frsize))
         }
-        free = bytes(geteuid() == 0 ? status.f_bfree : status.f_bavail)
+        free = bytes(status.f_bavail)
         reserve = min(4 << 20, bytes(status.f_blocks) / 8)
     }
 }

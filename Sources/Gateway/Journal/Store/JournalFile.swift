@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CLinux
 import Glibc
 import Reactor
 
@@ -44,14 +45,22 @@ struct JournalFile: ~Copyable {
         }
     }
 
+    /// What an opening has found.
+    struct Start {
+        let state: JournalState
+        /// The number of this opening.
+        let run: UInt64
+        let takeover: Takeover?
+    }
+
     /// Checks the file, brings its tables up to date, and reads the journal's state.
     ///
     /// - `fresh`: the state of a new journal; its identity is random.
-    /// - Returns: the state, and the number of this opening.
     func prepare(
+        for member: String,
         fresh: JournalState,
         at now: ClockReading
-    ) throws(JournalError) -> (state: JournalState, run: UInt64) {
+    ) throws(JournalError) -> Start {
         let found = try access { connection throws(StorageFailure) in
             try Self.version(connection)
         }
@@ -60,17 +69,22 @@ struct JournalFile: ~Copyable {
             throw .newer(file: path, version: version, known: Schema.version)
         }
         let limits = limits
+        let created = clinux_creation_nanoseconds(path)
         return try access { connection throws(StorageFailure) in
             // A backup is written without a write-ahead log, and a journal always has one.
             let mode = try connection.row("PRAGMA journal_mode")?.text(0)
-            let isCopy = version > 0 && mode != "wal"
+            let opening = Opening(
+                member: member,
+                fileCreated: created > 0 ? created : nil,
+                isBackup: version > 0 && mode != "wal"
+            )
             try Self.configure(connection, limits)
             // The log comes second: after a crash in between, the copy is still known as one.
             let start = try Self.begin(
                 connection,
                 from: version,
                 fresh: fresh,
-                isCopy: isCopy,
+                opening,
                 at: now,
                 limits
             )
@@ -92,14 +106,14 @@ struct JournalFile: ~Copyable {
         _ connection: Connection,
         from version: Int,
         fresh: JournalState,
-        isCopy: Bool,
+        _ opening: Opening,
         at now: ClockReading,
         _ limits: JournalLimits
-    ) throws(StorageFailure) -> (state: JournalState, run: UInt64) {
+    ) throws(StorageFailure) -> Start {
         try connection.begin(writing: true)
         try Schema.migrate(connection, from: version, fresh: fresh)
         var state = try JournalState(connection)
-        let closedAt = state.clock.time
+        let closed = state.clock
         try open(&state.clock, connection, at: now)
         let run = try connection.number("run") ?? 1
         try connection.setNumber("run", to: run + 1)
@@ -109,12 +123,13 @@ struct JournalFile: ~Copyable {
             run: run,
             state: state
         )
-        if isCopy { try journal.continueCopy(at: fresh.inboxNext) }
-        try journal.excuseReaders(for: journal.now - closedAt)
+        let takeover = try journal.adopt(by: opening, written: closed.wall)
+        if opening.isBackup { try journal.continueCopy(at: fresh.inboxNext) }
+        try journal.excuseReaders(for: journal.now - closed.time)
         try journal.renewIdentity(from: state.outboxNext, random: fresh.identity)
         try journal.state.save(connection)
         try connection.commit()
-        return (journal.state, run)
+        return Start(state: journal.state, run: run, takeover: takeover)
     }
 
     /// Counts how long the journal was closed, and stores what the next opening needs for that.
@@ -209,17 +224,23 @@ struct JournalFile: ~Copyable {
         return pages - free + limits.batchBytes / 4_096 >= limit
     }
 
-    /// Whether the disk has room for this many bytes of messages, besides its reserve.
+    /// Returns how many bytes of messages the disk takes; negative once its reserve is touched.
     ///
-    /// Where room is short it empties the log, whose pages would not fit into the database later.
-    func makeRoom(for bytes: Int, isCopying: Bool) -> Bool {
+    /// If they are fewer than `bytes`, it first empties the log, whose pages would not fit into the
+    /// database later.
+    func makeRoom(for bytes: Int, isCopying: Bool) -> Int {
         var disk = DiskSpace(at: path)
-        if disk.free >= logBytes + 2 * bytes + disk.reserve { return true }
+        // A message is written twice: to the log, and then to the database.
+        let ample = (disk.free - logBytes - disk.reserve) >> 1
+        if ample >= bytes { return ample }
         if logBytes > 0, !isCopying, (try? connection.emptyLog()) == true {
             disk = DiskSpace(at: path)
         }
-        let unused = (try? connection.row("PRAGMA freelist_count")?.count(0)) ?? 0
-        return disk.free >= bytes + max(0, bytes - unused * 4_096) + disk.reserve
+        let unused = 4_096 * ((try? connection.row("PRAGMA freelist_count")?.count(0)) ?? 0)
+        let spare = disk.free - disk.reserve
+        // The file never shrinks. Messages that fit into its free pages need the disk only until
+        // the log is emptied, so they may borrow half of the reserve.
+        return max(min(spare, (spare + unused) >> 1), min(unused, disk.free) - disk.reserve / 2)
     }
 
     /// The size of the write-ahead log in bytes.

@@ -13,10 +13,12 @@ struct JournalState: Equatable, Sendable {
     /// The number of the next message of the inbox.
     var inboxNext: UInt64
     var messages: InboxRoom
-    var pings = InboxRoom()
+    var transient = InboxRoom()
     var backlog: Backlog = Backlog()
     /// In the order of their creation.
     var consumers: [Consumer] = []
+    /// Deleted consumers whose worker still runs; they are not saved.
+    var bookmarks: [Bookmark] = []
     /// The number of the next message of the outbox.
     var outboxNext: UInt64 = 1
     /// What waits for all recipients together.
@@ -28,8 +30,7 @@ struct JournalState: Equatable, Sendable {
     var answerBytes = 0
     /// The number of the next dead letter.
     var deadLetterNext: UInt64 = 1
-    var deadLetters = 0
-    var deadLetterBytes = 0
+    var deadLetters: Amount = .zero
     var streams = 0
     var members = 0
 
@@ -43,10 +44,10 @@ struct JournalState: Equatable, Sendable {
         messages = InboxRoom(after: inboxFirst - 1)
     }
 
-    /// The number of the oldest stored message, with or without pings; of the next message if there
-    /// is none.
-    func oldest(pings withPings: Bool = true) -> UInt64 {
-        min(messages.first ?? inboxNext, withPings ? pings.first ?? inboxNext : inboxNext)
+    /// The number of the oldest stored message, with or without transient ones; of the next message
+    /// if there is none.
+    func oldest(transient withTransient: Bool = true) -> UInt64 {
+        min(messages.first ?? inboxNext, withTransient ? transient.first ?? inboxNext : inboxNext)
     }
 }
 
@@ -82,12 +83,11 @@ extension JournalState {
         keys = try row.count(10)
         answerBytes = try row.count(11)
         deadLetterNext = try row.number(12)
-        deadLetters = try row.count(13)
-        deadLetterBytes = try row.count(14)
+        deadLetters = Amount(messages: try row.count(13), bytes: try row.count(14))
         streams = try row.count(15)
         members = try row.count(16)
         messages = try InboxRoom(row, from: 17)
-        pings = try InboxRoom(row, from: 23)
+        transient = try InboxRoom(row, from: 23)
         backlog = try Backlog(row, from: 29)
         consumers = try Consumer.all(in: connection)
     }
@@ -105,9 +105,9 @@ extension JournalState {
                 .number(inboxFirst), .number(inboxNext), .number(outboxNext),
                 .count(outbox.messages),
                 .count(outbox.bytes), .count(outboxFates), .number(keyNext), .count(keys),
-                .count(answerBytes), .number(deadLetterNext), .count(deadLetters),
-                .count(deadLetterBytes), .count(streams), .count(members),
-            ] + messages.values + pings.values + backlog.values
+                .count(answerBytes), .number(deadLetterNext), .count(deadLetters.messages),
+                .count(deadLetters.bytes), .count(streams), .count(members),
+            ] + messages.values + transient.values + backlog.values
         )
     }
 }

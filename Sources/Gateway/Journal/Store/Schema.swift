@@ -69,16 +69,13 @@ enum Schema {
             name BLOB PRIMARY KEY, next INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
         """,
-        // Gives pings and pongs a room of their own, and has counters instead of counted rows. The
-        // messages of format 1 have no gaps between their numbers.
+        // Gives transient messages a room of their own, and has counters instead of counted rows.
+        // The messages of format 1 have no gaps between their numbers, and any may be durable.
         """
         CREATE TABLE ping (
             sequence INTEGER PRIMARY KEY, size INTEGER NOT NULL, received INTEGER NOT NULL,
             sender BLOB, carrier BLOB NOT NULL, payload BLOB NOT NULL
         ) STRICT;
-        INSERT INTO ping SELECT * FROM inbox WHERE substr(payload, 1, 14) IN
-            (CAST('{"key":"ping",' AS BLOB), CAST('{"key":"pong",' AS BLOB));
-        DELETE FROM inbox WHERE sequence IN (SELECT sequence FROM ping);
         ALTER TABLE state ADD COLUMN inbox_received INTEGER NOT NULL DEFAULT 0;
         ALTER TABLE state ADD COLUMN inbox_newest INTEGER NOT NULL DEFAULT 0;
         ALTER TABLE state ADD COLUMN inbox_deleted INTEGER NOT NULL DEFAULT 0;
@@ -88,11 +85,7 @@ enum Schema {
         ALTER TABLE state ADD COLUMN ping_oldest INTEGER NOT NULL DEFAULT 0;
         ALTER TABLE state ADD COLUMN ping_newest INTEGER NOT NULL DEFAULT 0;
         ALTER TABLE state ADD COLUMN ping_deleted INTEGER NOT NULL DEFAULT 0;
-        UPDATE state SET
-            (ping_messages, ping_received, ping_bytes, ping_oldest, ping_newest) =
-            (SELECT count(*), count(*), ifnull(sum(size), 0), ifnull(min(sequence), 0),
-                ifnull(max(sequence), 0) FROM ping),
-            inbox_deleted = inbox_oldest - 1;
+        UPDATE state SET inbox_deleted = inbox_oldest - 1;
         UPDATE state SET
             (inbox_messages, inbox_received, inbox_bytes, inbox_oldest, inbox_newest) =
             (SELECT count(*), inbox_deleted + 1 - inbox_first + count(*), ifnull(sum(size), 0),
@@ -102,8 +95,7 @@ enum Schema {
         UPDATE consumer SET
             messages = (SELECT inbox_received - max(0, inbox_deleted + 1 - next) FROM state)
                 - (SELECT count(*) FROM inbox WHERE sequence >= next),
-            pings = (SELECT ping_received FROM state)
-                - (SELECT count(*) FROM ping WHERE sequence >= next);
+            pings = 0;
         CREATE INDEX dead_letter_consumer ON dead_letter (consumer, number);
         """,
         // Keeps what has happened to members, and those that died or left.
@@ -182,6 +174,18 @@ enum Schema {
         """,
     ]
 
+    /// Tables that need no new version: earlier releases open a journal that has them.
+    private static let additions: String = """
+        CREATE TABLE IF NOT EXISTS owner (
+            id INTEGER PRIMARY KEY CHECK (id = 1), member BLOB NOT NULL, file_created INTEGER
+        ) STRICT;
+        CREATE TABLE IF NOT EXISTS takeover (
+            id INTEGER PRIMARY KEY CHECK (id = 1), kind BLOB NOT NULL, member BLOB,
+            noticed INTEGER NOT NULL, written INTEGER NOT NULL, inbox_next INTEGER NOT NULL,
+            inbox INTEGER NOT NULL, outbox INTEGER NOT NULL
+        ) STRICT;
+        """
+
     /// Brings the tables to this program's version, in the caller's transaction.
     ///
     /// - `fresh`: the state of a new journal.
@@ -190,6 +194,7 @@ enum Schema {
         from version: Int,
         fresh: JournalState
     ) throws(StorageFailure) {
+        try connection.runAll(additions)
         guard version < steps.count else { return }
         for step in steps[max(0, version)...] { try connection.runAll(step) }
         if version == 0 { try fresh.save(connection) }

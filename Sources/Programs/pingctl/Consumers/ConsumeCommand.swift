@@ -13,7 +13,8 @@ struct ConsumeCommand: TableCommand {
             pingd --data-dir. Every consumer gets every message; processes that use the same \
             consumer name share them. A message that is not acknowledged within --lease is \
             delivered again. After five attempts it becomes a dead letter, see pingctl consumers \
-            dead. Once the cause is mended, --dead runs the command for those.
+            dead. Once the cause is mended, consumers retry gives those back to the workers, \
+            or --dead runs the command for them.
 
             Without a command, a message is acknowledged when it has been shown. In a pipe, that \
             is when the program behind it has read the line; a slow one gets few messages at a \

@@ -17,11 +17,13 @@ struct ConsumersCommand: ParsableCommand {
               pingctl consumers next mailer -o json
               pingctl consumers ack mailer 1795384800000000
               pingctl consumers dead --consumer mailer
+              pingctl consumers retry mailer
               pingctl consumers discard 3
             """,
         subcommands: [
             ListConsumersCommand.self, NextMessagesCommand.self, AcknowledgeCommand.self,
-            DeadLettersCommand.self, DiscardCommand.self, ForgetConsumerCommand.self,
+            DeadLettersCommand.self, RetryCommand.self, DiscardCommand.self,
+            ForgetConsumerCommand.self,
         ],
         defaultSubcommand: ListConsumersCommand.self
     )
@@ -80,10 +82,14 @@ struct ForgetConsumerCommand: GatewayCommand {
         abstract: "Removes a consumer, its place in the inbox and its leases.",
         discussion: """
             The inbox no longer keeps messages for it. A later consumer with this name starts with \
-            the oldest stored message. Dead letters are kept.
+            the oldest stored message. Dead letters are kept. A worker that still runs makes the \
+            consumer anew, and goes on where it was; so stop the worker first.
+
+            \(ConsequenceOptions.help)
 
             EXAMPLES
               pingctl consumers forget mailer
+              pingctl consumers forget mailer --dry-run
             """
     )
 
@@ -93,6 +99,9 @@ struct ForgetConsumerCommand: GatewayCommand {
     )
     var name: String
 
+    @OptionGroup
+    var consent: ConsequenceOptions
+
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
@@ -100,8 +109,35 @@ struct ForgetConsumerCommand: GatewayCommand {
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let client = try connection.client(environment: session.environment)
-        try client.delete("/consumers/" + PercentEncoding.encode(name))
+        let path = "/consumers/" + PercentEncoding.encode(name)
+        let before = try Consequences(
+            asking: client,
+            path + "/preview",
+            for: ConsumerPreviewBody.self,
+            Self.describe
+        )
+        if let status = consent.stop(before: before, on: session.console) { return status }
+        try client.delete(path)
         return .done
+    }
+
+    private static func describe(_ body: ConsumerPreviewBody, in said: inout Consequences) {
+        if body.discarded > 0 {
+            let messages = Consequences.text(body.discarded)
+            said.warn("this gives up \(messages) that \(body.name) has not acknowledged")
+        }
+        if body.kept > 0 {
+            said.note("the inbox keeps \(Consequences.text(body.kept, "unread durable message"))")
+        }
+        if body.inUse {
+            said.warn(
+                "a worker still reads as \(body.name): it will make the consumer anew, and go on "
+                    + "where it was"
+            )
+        } else if body.repeated > 0 {
+            let messages = Consequences.text(body.repeated)
+            said.warn("a later consumer of this name will get \(messages) again")
+        }
     }
 }
 
@@ -110,114 +146,5 @@ extension GatewayClient {
         var request = request(target)
         request.method = "DELETE"
         try order(request)
-    }
-}
-
-/// `pingctl consumers dead`: GET /messages/dead.
-struct DeadLettersCommand: NodeCommand {
-    static let configuration = CommandConfiguration(
-        name: "dead",
-        abstract: "Shows dead letters: messages that a consumer took and never acknowledged.",
-        discussion: """
-            A message becomes a dead letter after five attempts (pingd --delivery-attempts). It is \
-            kept until pingctl consumers discard deletes it.
-
-            EXAMPLES
-              pingctl consumers dead
-              pingctl consumers dead --consumer mailer -o ndjson
-            """
-    )
-
-    @Option(
-        help: ArgumentHelp("Only dead letters of this consumer.", valueName: "name"),
-        completion: ConsumerNames.completion
-    )
-    var consumer: String?
-
-    @Option(help: ArgumentHelp("Only dead letters with a higher number.", valueName: "number"))
-    var after: UInt64?
-
-    @Option(help: ArgumentHelp("Show at most this many. (default: all)", valueName: "number"))
-    var limit: Int?
-
-    @OptionGroup(title: "Output")
-    var output: OutputOptions
-
-    @OptionGroup(title: "Connection")
-    var connection: ConnectionOptions
-
-    /// The most that a node gives at once.
-    private static let pageLimit = 1_000
-
-    func validate() throws {
-        if let consumer { try ConsumerNames.check(consumer) }
-        guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
-    }
-
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        var table = Table(
-            header: ["NUMBER", "CONSUMER", "TIMES", "SEQ", "RECEIVED", "FROM", "BYTES", "MESSAGE"],
-            for: session.console,
-            dispensable: [6, 3, 4],
-            tailColumns: 24
-        )
-        var (place, left, isFirst) = (after, limit ?? .max, true)
-        while left > 0 {
-            let query = QueryText([
-                "consumer": consumer, "after": place.map { "\($0)" },
-                "limit": "\(min(left, Self.pageLimit))",
-            ])
-            let answer = try node.ask("/messages/dead" + query.text, for: DeadLettersBody.self)
-            let letters = answer.body.letters
-            if isFirst || !letters.isEmpty {
-                session.show(answer.bytes, listing: "letters") {
-                    let rows = letters.map(Self.row)
-                    return isFirst ? table.rendered(rows) : table.continued(rows)
-                }
-            }
-            guard let last = letters.last else { break }
-            left -= min(left, letters.count)
-            (place, isFirst) = (last.number, false)
-        }
-        return .done
-    }
-
-    private static func row(_ letter: DeadLettersBody.Letter) -> [Table.Cell] {
-        let message = letter.message
-        return [
-            "\(letter.number)", "\(letter.consumer)", "\(letter.attempts)", "\(message.seq)",
-            Table.Cell(time: message.receivedAt), "\(message.from ?? "")", "\(message.bytes)",
-            "\(MessageTable.summary(of: message))",
-        ]
-    }
-}
-
-/// `pingctl consumers discard`: DELETE /messages/dead/{number}.
-struct DiscardCommand: GatewayCommand {
-    static let configuration = CommandConfiguration(
-        name: "discard",
-        abstract: "Deletes dead letters.",
-        discussion: """
-            EXAMPLES
-              pingctl consumers discard 3
-              pingctl consumers discard 3 4 5
-            """
-    )
-
-    @Argument(
-        help: ArgumentHelp(
-            "Numbers of dead letters, as consumers dead shows them.",
-            valueName: "number"
-        )
-    )
-    var numbers: [UInt64]
-
-    @OptionGroup(title: "Connection")
-    var connection: ConnectionOptions
-
-    func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let client = try connection.client(environment: session.environment)
-        for number in numbers { try client.delete("/messages/dead/\(number)") }
-        return .done
     }
 }

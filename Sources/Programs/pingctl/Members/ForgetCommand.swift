@@ -13,14 +13,15 @@ struct ForgetCommand: NodeCommand {
             --keep-dead, --keep-left). A member that returns is listed again. The history is kept. \
             In a Serf cluster, Serf's agents remove the member too.
 
-            Each node also deletes the durable messages that wait for the member. pingctl says on \
-            standard error how many they were.
+            Each node also deletes the durable messages that wait for the member. Those that \
+            follow their key wait on for another owner. \(ConsequenceOptions.help)
 
             A member that is alive is not removed: exit code 1. Nodes that do not respond in time \
             are shown as silent, with exit code 2; they may list the member for longer.
 
             EXAMPLES
               pingctl forget web3
+              pingctl forget web3 --dry-run
               pingctl forget web3 web4 -o json
             """
     )
@@ -30,6 +31,9 @@ struct ForgetCommand: NodeCommand {
         completion: MemberNames.matching(state: "dead,left")
     )
     var names: [String]
+
+    @OptionGroup
+    var consent: ConsequenceOptions
 
     @OptionGroup(title: "Output")
     var output: OutputOptions
@@ -42,8 +46,15 @@ struct ForgetCommand: NodeCommand {
         var (forgotten, refused, silent) = (0, 0, 0)
         for name in names {
             do throws(PingctlError) {
+                let path = "/members/" + PercentEncoding.encode(name) + "/forget"
+                let before = try Self.consequences(of: path, at: node)
+                if let status = consent.stop(before: before, on: session.console) {
+                    if status == .no { refused += 1 } else { forgotten += 1 }
+                    if status == .partly { silent += 1 }
+                    continue
+                }
                 let answer = try node.askRecent(
-                    "/members/" + PercentEncoding.encode(name) + "/forget",
+                    path,
                     uploading: .nothing,
                     for: ForgetBody.self,
                     waiting: GatewayClient.grace
@@ -68,6 +79,28 @@ struct ForgetCommand: NodeCommand {
         }
         if forgotten == 0 { return .no }
         return refused + silent == 0 ? .done : .partly
+    }
+
+    private static func consequences(of path: String, at node: GatewayClient) throws(PingctlError)
+        -> Consequences
+    {
+        try Consequences(asking: node, path + "/preview", for: ForgetPreviewBody.self) {
+            body,
+            said in
+            for outbox in body.outboxes {
+                if outbox.cancelled > 0 {
+                    let messages = Consequences.text(outbox.cancelled, "durable message")
+                    said.warn("this deletes \(messages) for \(body.name) at \(outbox.node)")
+                }
+                if outbox.kept > 0 {
+                    let messages = Consequences.text(outbox.kept)
+                    said.note("\(outbox.node) keeps \(messages) for the next owner of the key")
+                }
+            }
+            guard !body.notKnown.isEmpty else { return }
+            let nodes = body.notKnown.joined(separator: ", ")
+            said.doubt("it is not known what waits for \(body.name) at \(nodes)")
+        }
     }
 
     private static func rows(_ answer: ForgetBody) -> [[Table.Cell]] {

@@ -87,7 +87,12 @@ struct Configuration: Sendable {
         get { inboxLimit.bytes ?? JournalLimits().recent.bytes }
         set { inboxLimit.bytes = newValue }
     }
-    var readerTimeout: Duration = JournalLimits().readerTimeout
+    /// Only a timeout that the operator has set deletes durable messages.
+    private var givenReaderTimeout: Duration?
+    var readerTimeout: Duration {
+        get { givenReaderTimeout ?? JournalLimits().readerTimeout }
+        set { givenReaderTimeout = newValue }
+    }
     /// The directory of the journal; without it no message outlives the process.
     var dataDirectory: String?
     var deliveryAttempts = 5
@@ -312,6 +317,7 @@ extension Configuration {
         // Twice their limits leave room for the other tables, and for deleted pages.
         limits.fileBytes = max(limits.fileBytes, 2 * (limits.inboxBytes + limits.outbox.bytes))
         limits.readerTimeout = readerTimeout
+        limits.discardsAbandoned = givenReaderTimeout != nil
         limits.deliveryAttempts = deliveryAttempts
         return limits
     }

@@ -268,7 +268,8 @@ enum JournalSettings: SettingGroup {
         )
         .help(
             "How long a full inbox waits for a consumer or reader that is away. Then it deletes "
-                + "their oldest messages, to make room for durable ones. (default: 24h)"
+                + "their oldest messages to make room; durable ones only if you set this. "
+                + "(default: 24h)"
         ),
         Setting("delivery-attempts", \.deliveryAttempts, .number(1...1_000))
             .help(

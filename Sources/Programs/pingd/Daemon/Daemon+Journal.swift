@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import GatewayCluster
 import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
 import Journal
 import Logging
+import Memberlist
 import Reactor
 
 /// Opens the journal (`--data-dir`) at the start, and makes the parts that it keeps: the feed, the
@@ -20,15 +22,43 @@ extension Daemon {
         do throws(JournalError) {
             let journal = try JournalStore(
                 directory: directory,
+                member: configuration.node.name,
                 limits: configuration.journalLimits,
                 identity: UInt64.random(in: 1...UInt64.max),
                 // The microseconds since 1970 are higher than every number of an earlier run.
                 firstSequence: UInt64(max(1, WallClock.microseconds))
             )
             logger.info("the journal is open", metadata: ["file": "\(journal.path)"])
+            if let takeover = journal.takeover { report(takeover) }
             return journal
         } catch {
             throw StartFailure(error)
+        }
+    }
+
+    private func report(_ takeover: Takeover) {
+        var metadata: Logger.Metadata = [
+            "member": "\(configuration.node.name)", "inbox": "\(takeover.inbox)",
+            "outbox": "\(takeover.outbox)",
+            "written": "\(Timestamp.rfc3339(unixMilliseconds: takeover.written))",
+        ]
+        switch takeover.kind {
+        case .otherMember:
+            metadata["former"] = "\(takeover.member ?? "")"
+            logger.warning(
+                "the data directory was another member's; its messages may be handled twice",
+                metadata: metadata
+            )
+        case .backup:
+            logger.warning(
+                "the journal is a restored backup; later messages are missing",
+                metadata: metadata
+            )
+        case .copy:
+            logger.warning(
+                "the journal is a copy; what the original has received since is missing",
+                metadata: metadata
+            )
         }
     }
 

@@ -64,6 +64,9 @@ int clinux_is_bridge(const char *interface);
 /// comes from depends on what was compiled before.
 int64_t clinux_clock_nanoseconds(int clock);
 
+/// When the file was created (statx(2)), in nanoseconds since 1970; 0 if that is not known.
+int64_t clinux_creation_nanoseconds(const char *path);
+
 /// The arguments of this program, the first its name, as the kernel passed them; `count` is set to
 /// their number.
 char **clinux_arguments(int *count);

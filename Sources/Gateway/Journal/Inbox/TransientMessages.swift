@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The pings and pongs of the inbox, a row each in the table `ping`.
+/// The transient messages of the inbox, a row each in the table `ping`.
 ///
 /// They have room of their own, and are owed to no reader: the oldest are deleted first.
 extension JournalTransaction {
-    private static let intoPings: Insertion = Insertion(
+    private static let insertion: Insertion = Insertion(
         into: "ping",
         columns: "sequence, size, received, sender, carrier, payload",
         row: "(?, ?, ?, ?, ?, ?)"
     )
 
-    mutating func store(pings: [JournalPage.Entry]) throws(StorageFailure) {
-        try connection.insert(pings, by: Self.intoPings) { row, parameters in
+    mutating func store(transient: [JournalPage.Entry]) throws(StorageFailure) {
+        try connection.insert(transient, by: Self.insertion) { row, parameters in
             parameters.add(number: row.sequence)
             parameters.add(count: row.message.size)
             parameters.add(integer: row.message.receivedAtUnixMilliseconds)
@@ -19,11 +19,13 @@ extension JournalTransaction {
             parameters.add(name: row.message.carrier)
             parameters.add(bytes: row.message.payload)
         }
-        for row in pings { state.pings.add(row.sequence...row.sequence, bytes: row.message.size) }
+        for row in transient {
+            state.transient.add(row.sequence...row.sequence, bytes: row.message.size)
+        }
     }
 
-    /// Reads a page of pings from number `first` on.
-    func pings(from first: UInt64, _ size: Amount) throws(StorageFailure) -> PageBuilder {
+    /// Reads a page of transient messages from number `first` on.
+    func transient(from first: UInt64, _ size: Amount) throws(StorageFailure) -> PageBuilder {
         var page = PageBuilder(size, next: state.inboxNext)
         try connection.each(
             """
@@ -32,15 +34,19 @@ extension JournalTransaction {
             """,
             [.number(first)]
         ) { row throws(StorageFailure) in
-            let message = try JournalMessage(row, from: 1, isPing: true)
+            let message = try JournalMessage(row, from: 1, isTransient: true)
             return page.add(JournalPage.Entry(sequence: try row.number(0), message: message))
         }
         return page
     }
 
-    /// Deletes the oldest pings while they are above their limits.
-    mutating func trimPings() throws(StorageFailure) {
-        var (room, limit) = (state.pings, limits.pings)
+    func hasTransient(_ number: UInt64) throws(StorageFailure) -> Bool {
+        try connection.row("SELECT 1 FROM ping WHERE sequence = ?", [.number(number)]) != nil
+    }
+
+    /// Deletes the oldest transient messages while they are above their limits.
+    mutating func trimTransient() throws(StorageFailure) {
+        var (room, limit) = (state.transient, limits.transient)
         guard room.amount.exceeds(limit) else { return }
         try connection.scan("SELECT sequence, size FROM ping ORDER BY sequence") {
             row throws(StorageFailure) in
@@ -53,6 +59,6 @@ extension JournalTransaction {
             return true
         }
         try connection.run("DELETE FROM ping WHERE sequence <= ?", [.number(room.deleted)])
-        state.pings = room
+        state.transient = room
     }
 }

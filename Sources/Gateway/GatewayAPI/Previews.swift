@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The answer to `GET /leave/preview`: the messages that only this node's disk has.
+package struct StrandedBody: APIBody {
+    /// Messages that wait for a reader.
+    package var inbox: Int
+    package var deadLetters: Int
+    /// Copies of durable messages that wait for their recipient.
+    package var outbox: Int
+
+    package init(inbox: Int, deadLetters: Int, outbox: Int) {
+        self.inbox = inbox
+        self.deadLetters = deadLetters
+        self.outbox = outbox
+    }
+}
+
+/// The answer to `GET /members/{name}/forget/preview`.
+package struct ForgetPreviewBody: APIBody {
+    /// The durable messages that wait for the member at one node.
+    package struct Outbox: APIBody {
+        package var node: String
+        /// Those that the node would delete.
+        package var cancelled: Int
+        /// Those that follow their key, and so go on waiting for another owner.
+        package var kept: Int
+
+        package init(node: String, cancelled: Int, kept: Int) {
+            self.node = node
+            self.cancelled = cancelled
+            self.kept = kept
+        }
+    }
+
+    package var name: String
+    /// Sorted by node.
+    package var outboxes: [Outbox]
+    /// The nodes that have not told what waits there, sorted by name.
+    package var notKnown: [String]
+
+    package init(name: String, outboxes: [Outbox], notKnown: [String]) {
+        self.name = name
+        self.outboxes = outboxes
+        self.notKnown = notKnown
+    }
+}
+
+/// The answer to `GET /consumers/{name}/preview`: what deleting the consumer would do.
+package struct ConsumerPreviewBody: APIBody {
+    package var name: String
+    /// Messages that it has not acknowledged, and that the inbox would not keep for it any more.
+    package var discarded: Int
+    /// Durable messages that no reader has fetched; they go on waiting.
+    package var kept: Int
+    /// Stored messages that it has passed, and that a later consumer of this name would get.
+    package var repeated: Int
+    /// Whether a worker runs under this name; that worker would repeat nothing.
+    package var inUse: Bool
+
+    package init(name: String, discarded: Int, kept: Int, repeated: Int, inUse: Bool) {
+        self.name = name
+        self.discarded = discarded
+        self.kept = kept
+        self.repeated = repeated
+        self.inUse = inUse
+    }
+}
+
+/// The answer to `POST /messages/retry` and `POST /messages/discard`, also in a dry run.
+package struct BulkResultBody: APIBody {
+    package var consumer: String
+    /// The dead letters that were retried or discarded.
+    package var done: Int
+    /// The selected letters that are still dead letters.
+    package var left: Int
+    /// The highest number that was selected.
+    package var through: UInt64
+
+    package init(consumer: String, done: Int, left: Int, through: UInt64) {
+        self.consumer = consumer
+        self.done = done
+        self.left = left
+        self.through = through
+    }
+}

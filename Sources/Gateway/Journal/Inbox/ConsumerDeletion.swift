@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// Deletes a consumer, and says beforehand what that costs.
+///
+/// `GatewayMessages/Inbox/ConsumerQueue` performs these operations.
+extension JournalOperation {
+    /// Deletes a consumer and its leases; its dead letters stay. False if there is none.
+    ///
+    /// Call `review()` afterwards.
+    ///
+    /// - `workerReturn`: within what time after the end of its leases a running worker will ask
+    ///   again. That request makes the consumer anew, and it goes on where it was.
+    package static func deleteConsumer(_ name: String, workerReturn: Duration? = nil) -> Self
+    where Answer == Bool {
+        .writing { journal throws(StorageFailure) in
+            guard let index = journal.index(ofConsumer: name) else { return false }
+            let consumer = journal.state.consumers.remove(at: index)
+            if let workerReturn {
+                let busy = try journal.busyTime(of: consumer)
+                journal.addBookmark(for: consumer, lasting: busy + workerReturn)
+            }
+            let id = StoredValue.integer(consumer.id)
+            journal.state.backlog.formerConsumersLost += consumer.lost
+            try journal.connection.run("DELETE FROM lease WHERE consumer = ?", [id])
+            try journal.connection.run("DELETE FROM consumer WHERE id = ?", [id])
+            journal.state.backlog.reviewFrom = 0
+            return true
+        }
+    }
+
+    /// Returns what deleting a consumer would do; `nil` if there is no such consumer.
+    package static func previewDeletion(of name: String) -> Self
+    where Answer == ConsumerDeletion? {
+        .reading { journal throws(StorageFailure) in
+            guard let index = journal.index(ofConsumer: name) else { return nil }
+            let consumer = journal.state.consumers[index]
+            let unacknowledged = consumer.waiting + consumer.leases
+            let kept = try journal.unreadMessages(ahead: consumer)
+            let stored = try journal.storedMessages(of: consumer.topics, from: 0)
+            return ConsumerDeletion(
+                discarded: unacknowledged - kept,
+                kept: kept,
+                repeated: max(0, stored - unacknowledged),
+                isBusy: try journal.busyTime(of: consumer) > .zero
+            )
+        }
+    }
+}
+
+/// What deleting a consumer does to its messages.
+package struct ConsumerDeletion: Equatable, Sendable {
+    /// Messages that it has not acknowledged, and that the inbox keeps only for consumers.
+    package let discarded: Int
+    /// Durable messages that it has not had, and that go on waiting for a first reader.
+    package let kept: Int
+    /// Stored messages that it has passed, and that a new consumer of its name would get.
+    package let repeated: Int
+    /// Whether it holds a lease that has not expired.
+    package let isBusy: Bool
+}
+
+/// Where a deleted consumer was, so that its running worker does not repeat what it has finished.
+struct Bookmark: Equatable, Sendable {
+    let consumer: String
+    let topics: [String]
+    let next: UInt64
+    /// The journal's time from which a consumer of this name starts over.
+    let ends: Int64
+}
+
+extension JournalTransaction {
+    /// Returns where a new consumer goes on, if it takes the place of a deleted one.
+    mutating func takeBookmark(of name: String, topics: [String]) -> UInt64? {
+        guard let index = state.bookmarks.firstIndex(where: { $0.consumer.hasSameBytes(as: name) })
+        else { return nil }
+        let bookmark = state.bookmarks.remove(at: index)
+        return bookmark.ends > now && bookmark.topics == topics ? bookmark.next : nil
+    }
+
+    fileprivate mutating func addBookmark(for consumer: Consumer, lasting time: Duration) {
+        let bookmark = Bookmark(
+            consumer: consumer.name,
+            topics: consumer.topics,
+            next: consumer.next,
+            ends: state.clock.after(time)
+        )
+        state.bookmarks = (state.bookmarks + [bookmark]).suffix(limits.consumers)
+    }
+
+    /// How long until the consumer's last lease expires.
+    fileprivate func busyTime(of consumer: Consumer) throws(StorageFailure) -> Duration {
+        let row = try connection.row(
+            "SELECT max(ends) FROM lease WHERE consumer = ?",
+            [.integer(consumer.id)]
+        )
+        return .milliseconds(max(0, (try row?.optionalInteger(0) ?? now) - now))
+    }
+}

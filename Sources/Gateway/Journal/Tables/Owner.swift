@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// The member that a journal belongs to, and whether the journal has come from elsewhere.
+///
+/// `pingctl leave` shows `holdings`, and the findings report a `Takeover`.
+extension JournalOperation {
+    /// Returns the messages that only this journal has.
+    package static func holdings() -> Self where Answer == Holdings {
+        .reading { journal throws(StorageFailure) in try journal.holdings() }
+    }
+
+    /// Returns the last takeover, for an hour and then while its durable messages are owed.
+    package static func takeover() -> Self where Answer == Takeover? {
+        .reading { journal throws(StorageFailure) in
+            guard let takeover = try journal.lastTakeover() else { return nil }
+            let isRecent = .milliseconds(journal.now - takeover.noticed) < Takeover.memory
+            let oldest = try journal.oldest(.durable)?.first ?? .max
+            return isRecent || oldest < takeover.inboxNext ? takeover : nil
+        }
+    }
+}
+
+/// The messages of a journal that are not finished.
+package struct Holdings: Equatable, Sendable {
+    /// Messages that wait for a reader. One that was read counts for each consumer that needs it.
+    package var inbox: Int
+    package var deadLetters: Int
+    package var outbox: Int
+}
+
+/// A start with a journal that is not the file which this member has written last.
+package struct Takeover: Equatable, Sendable {
+    fileprivate static let memory: Duration = .seconds(3_600)
+
+    package enum Kind: String, Sendable {
+        /// The journal was another member's: the node is a clone, or was renamed.
+        case otherMember = "other-member"
+        /// The journal is a file of `GET /backup`.
+        case backup
+        /// The files were copied, or moved to another disk.
+        case copy
+    }
+
+    package let kind: Kind
+    /// The member that had the journal; `nil` if a release that did not store it has written it.
+    package let member: String?
+    /// The time of day of the journal's last change before, in milliseconds since 1970.
+    package let written: Int64
+    /// `Holdings.inbox` at the start; another copy of the journal may hand them out too.
+    package let inbox: Int
+    /// `Holdings.outbox` at the start.
+    package let outbox: Int
+    /// The journal's time of the start.
+    fileprivate let noticed: Int64
+    /// The messages below this number have come with the journal.
+    fileprivate let inboxNext: UInt64
+}
+
+/// Who opens a journal, and which file it finds.
+struct Opening {
+    let member: String
+    /// When the database's file was created, in nanoseconds; `nil` if its disk does not say.
+    let fileCreated: Int64?
+    let isBackup: Bool
+}
+
+extension JournalTransaction {
+    /// Makes the journal that of the member which opens it, and returns a new takeover.
+    ///
+    /// - `written`: see `Takeover.written`.
+    mutating func adopt(by opening: Opening, written: Int64) throws(StorageFailure) -> Takeover? {
+        let row = try connection.row("SELECT member, file_created FROM owner")
+        let former = try row?.name(0)
+        let created = try row?.optionalInteger(1)
+        try connection.run(
+            "INSERT OR REPLACE INTO owner (id, member, file_created) VALUES (1, ?, ?)",
+            [.name(opening.member), .time(opening.fileCreated)]
+        )
+        let isCopy = created != nil && opening.fileCreated != nil && created != opening.fileCreated
+        var kind: Takeover.Kind? = opening.isBackup ? .backup : isCopy ? .copy : nil
+        if let former, !former.hasSameBytes(as: opening.member) {
+            let last = try lastTakeover()
+            // A node that gets its former name back has mended its own renaming.
+            if kind == nil, last?.kind == .otherMember, last?.member == opening.member {
+                try connection.run("DELETE FROM takeover")
+            } else {
+                kind = .otherMember
+            }
+        }
+        guard let kind else { return nil }
+        let held = try holdings()
+        try connection.run(
+            "INSERT OR REPLACE INTO takeover (id, \(Self.columns)) VALUES (1, ?, ?, ?, ?, ?, ?, ?)",
+            [
+                .name(kind.rawValue), .name(former), .integer(written), .count(held.inbox),
+                .count(held.outbox), .integer(now), .number(state.inboxNext),
+            ]
+        )
+        return try lastTakeover()
+    }
+
+    private static let columns: String = "kind, member, written, inbox, outbox, noticed, inbox_next"
+
+    fileprivate func lastTakeover() throws(StorageFailure) -> Takeover? {
+        guard let row = try connection.row("SELECT \(Self.columns) FROM takeover") else {
+            return nil
+        }
+        return Takeover(
+            kind: Takeover.Kind(rawValue: try row.name(0)) ?? .copy,
+            member: try row.optionalName(1),
+            written: try row.integer(2),
+            inbox: try row.count(3),
+            outbox: try row.count(4),
+            noticed: try row.integer(5),
+            inboxNext: try row.number(6)
+        )
+    }
+
+    fileprivate func holdings() throws(StorageFailure) -> Holdings {
+        var inbox = state.backlog.unread
+        for consumer in state.consumers where consumer.hasWork {
+            inbox += consumer.waiting + consumer.leases - (try unreadMessages(ahead: consumer))
+        }
+        return Holdings(
+            inbox: inbox,
+            deadLetters: state.deadLetters.messages,
+            outbox: state.outbox.messages
+        )
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+
+/// `pingctl leave`: POST /leave.
+struct LeaveCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "leave",
+        abstract: "Makes the node leave the cluster, and stops it.",
+        discussion: """
+            The other members list the node as left at once, instead of declaring it dead later. \
+            The process of pingd ends; to rejoin, start it again. pingctl asks before it does \
+            this. In a script, pass --yes.
+
+            Messages that wait for a reader, dead letters and the outbox stay on the node's disk, \
+            and no other member takes them over. pingctl first says how many they are.
+
+            --timeout is the time for telling the other members, at most 60s. If it is too short, \
+            the node stops anyway, and the exit code is 2.
+
+            EXAMPLES
+              pingctl leave
+              pingctl leave --dry-run
+              pingctl leave --yes --url http://127.0.0.1:8947
+            """
+    )
+
+    @OptionGroup
+    var consent: ConsequenceOptions
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        guard consent.yes || consent.dryRun || session.console.canAsk else { throw .unconfirmed }
+        let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
+            if let sentence = $0.sentence { $1.warn(sentence) }
+        }
+        if consent.dryRun { return consent.stop(before: before, on: session.console) ?? .done }
+        for sentence in before.sentences { session.console.complain(sentence) }
+        guard try isMeant(node, session.console) else {
+            session.console.complain("nothing was changed")
+            return .no
+        }
+        let time = connection.timeout.text
+        let answer = try node.ask(
+            "/leave" + QueryText(["timeout": time]).text,
+            uploading: .nothing,
+            for: LeaveBody.self,
+            waiting: GatewayClient.grace
+        )
+        session.show(answer.bytes) { "left\n" }
+        // Workers and senders have gone on meanwhile.
+        if let sentence = answer.body.stranded?.sentence, !before.sentences.contains(sentence) {
+            session.console.complain("now " + sentence)
+        }
+        guard answer.body.told else {
+            session.console.complain(
+                "the node has left, but not all members know it after \(time); they will find it "
+                    + "dead"
+            )
+            return .partly
+        }
+        return .done
+    }
+
+    private func isMeant(_ client: GatewayClient, _ console: Console) throws(PingctlError) -> Bool {
+        if consent.yes { return true }
+        let name: String
+        do {
+            name = try client.ask("/self", for: SelfBody.self).body.name
+        } catch {
+            // A token that may end the node need not be one that may read it.
+            guard case .problem(let problem) = error, problem.status == 403 else { throw error }
+            name = "the node at \(client.server)"
+        }
+        return console.confirm("\(name) will leave the cluster, and pingd will stop. Continue?")
+    }
+}
+
+extension StrandedBody {
+    /// `nil` if nothing is stranded.
+    fileprivate var sentence: String? {
+        let parts = [
+            (inbox, Consequences.text(inbox) + " for its readers"),
+            (deadLetters, Consequences.text(deadLetters, "dead letter")),
+            (outbox, Consequences.text(outbox) + " for other members"),
+        ].filter { $0.0 > 0 }.map(\.1)
+        guard !parts.isEmpty else { return nil }
+        return "only this node's disk has \(parts.joined(separator: ", ")); keep its data "
+            + "directory, and start the node again to finish them"
+    }
+}

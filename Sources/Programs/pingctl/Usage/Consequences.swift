@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+import Glibc
+
+/// The options of a command that says beforehand which messages it deletes or repeats.
+struct ConsequenceOptions: ParsableArguments {
+    static let help: String = """
+        pingctl first says on standard error what becomes of the messages. If you have typed the \
+        command, it asks before any is lost; in a script it goes on.
+        """
+
+    @Flag(help: "Do not ask for confirmation.")
+    var yes: Bool = false
+
+    @Flag(help: "Only say what would become of the messages.")
+    var dryRun: Bool = false
+
+    /// Says the consequences, and returns the exit status if the command must not go on.
+    func stop(before consequences: Consequences, on console: Console) -> ExitStatus? {
+        for sentence in consequences.sentences { console.complain(sentence) }
+        if dryRun {
+            if consequences.sentences.isEmpty { console.complain("no message would be affected") }
+            return consequences.isKnown ? .done : .partly
+        }
+        guard consequences.areHarmful, !yes, Self.isTyped, !console.confirm("Continue?") else {
+            return nil
+        }
+        console.complain("nothing was changed")
+        return .no
+    }
+
+    /// Whether a person has typed the command into a shell.
+    ///
+    /// A script that runs in a terminal must not stop at a question. Only an interactive shell
+    /// makes a command the leader of a process group, and `ssh -t` gives it a session too.
+    private static var isTyped: Bool {
+        isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
+            && tcgetpgrp(STDIN_FILENO) == getpid() && getsid(0) != getpid()
+    }
+}
+
+/// What a command is about to do to stored messages, in sentences.
+struct Consequences {
+    private(set) var sentences: [String] = []
+    /// Whether messages are lost or repeated, or may be.
+    private(set) var areHarmful: Bool = false
+    private(set) var isKnown: Bool = true
+
+    /// The consequences that a node describes at `target`; an older node cannot.
+    init<Body: APIBody>(
+        asking node: GatewayClient,
+        _ target: String,
+        for type: Body.Type,
+        _ describe: (Body, inout Consequences) -> Void
+    ) throws(PingctlError) {
+        do throws(PingctlError) {
+            let answer = try node.ask(target, for: type, waiting: GatewayClient.grace)
+            describe(answer.body, &self)
+        } catch {
+            switch error {
+            // A journal that fails must not keep an operator from taking its node out.
+            case .problem(let problem) where problem.code.hasPrefix("journal-"): break
+            // A proxy in front may know only the paths of earlier releases.
+            case .foreignAnswer: break
+            default: guard error.isUnknownPath else { throw error }
+            }
+            doubt("the node cannot say how many messages this affects")
+        }
+    }
+
+    init() {}
+
+    mutating func note(_ sentence: String) { sentences.append(sentence) }
+
+    mutating func warn(_ sentence: String) {
+        note(sentence)
+        areHarmful = true
+    }
+
+    mutating func doubt(_ sentence: String) {
+        warn(sentence)
+        isKnown = false
+    }
+
+    /// `1 message`, `2 dead letters`.
+    static func text(_ count: Int, _ noun: String = "message") -> String {
+        "\(count) \(noun)\(count == 1 ? "" : "s")"
+    }
+}
