@@ -23,6 +23,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private let connectDeadline: Instant
     /// Whether the connection has received a complete response.
     private var hasServed = false
+    private(set) var login: ConnectionLogin = .absent
     /// The events that the loop watches the socket for; `nil` if it is not registered.
     private var watched: Interest?
     private var timer: (id: TimerID, instant: Instant)?
@@ -292,13 +293,14 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         switch event {
         case .interim(let head): exchange.report(.interim(head.status, head.fields))
         case .head(let head):
+            login.note(head, to: exchange.request)
             exchange.report(.head(head.status, head.fields, length: head.length))
         case .body(let content): exchange.report(.body(content))
         case .end(let trailers):
             hasServed = true
             self.exchange = nil
             upstream.complete(exchange, trailers)
-            if machine.isIdle, exchange.purpose == .relay {
+            if machine.isIdle, exchange.purpose == .relay, login != .over {
                 upstream.release(self)
             } else {
                 close()

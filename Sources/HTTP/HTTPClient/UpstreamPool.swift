@@ -21,6 +21,8 @@ final class UpstreamPool {
     private var isLookingUp = false
     private var exchanges: [UInt64: ActiveRequest] = [:]
     private var idle: [UpstreamConnection] = [] { didSet { count { $0.idle = idle.count } } }
+    /// Idle connections that wait for the next step of a login, by its owner.
+    private var logins: [String: UpstreamConnection] = [:]
     private var waiting: [ActiveRequest] = [] {
         didSet { count { $0.waiting = waiting.count } }
     }
@@ -125,7 +127,9 @@ final class UpstreamPool {
     // MARK: Connections
 
     private func place(_ exchange: ActiveRequest) {
-        if exchange.purpose == .relay, let connection = idle.popLast() {
+        if let connection = takeLogin(for: exchange.request) {
+            connection.begin(exchange)
+        } else if exchange.purpose == .relay, let connection = idle.popLast() {
             connection.begin(exchange)
         } else if addresses.isEmpty {
             wait(exchange)
@@ -135,6 +139,13 @@ final class UpstreamPool {
         } else {
             wait(exchange)
         }
+    }
+
+    /// Only a request with credentials continues a login: one connection of a proxy may carry the
+    /// requests of many clients.
+    private func takeLogin(for request: ClientRequest) -> UpstreamConnection? {
+        guard let owner = request.loginOwner, request.fields.logsInConnection else { return nil }
+        return logins.removeValue(forKey: owner)
     }
 
     private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) {
@@ -194,18 +205,23 @@ final class UpstreamPool {
 
     /// Uses `connection` for the next request, or keeps it.
     func release(_ connection: UpstreamConnection) {
+        if let owner = connection.login.owner {
+            logins.updateValue(connection, forKey: owner)?.close()
+            return
+        }
         guard waiting.isEmpty else {
             return connection.begin(waiting.removeFirst())
         }
         idle.append(connection)
     }
 
-    func closeIdle() { for connection in idle { connection.close() } }
+    func closeIdle() { for connection in idle + logins.values { connection.close() } }
 
     func closed(_ connection: UpstreamConnection, wasBusy: Bool) {
         if !wasBusy, let index = idle.firstIndex(where: { $0 === connection }) {
             idle.remove(at: index)
         }
+        if let owner = connection.login.owner, logins[owner] === connection { logins[owner] = nil }
         count { $0.open -= 1 }
         crowd.shrink(to: openConnections)
         if !waiting.isEmpty { serveSoon() }

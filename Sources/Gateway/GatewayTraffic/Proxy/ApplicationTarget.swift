@@ -71,18 +71,8 @@ struct ForwardedAddress {
         return (earlier + (client.map { [$0] } ?? [])).joined(separator: ", ")
     }
 
-    /// Removes all that a client which is not believed says of proxies before this node.
-    func removeUnbelieved(from fields: inout HeaderFields) {
-        if !isBelieved { fields.removeAll(whereName: Self.isOfProxies) }
-    }
-
-    /// Whether applications take the field with this name, in lower case, for a proxy's word.
-    ///
-    /// CGI and its successors do not tell an underscore from a hyphen (RFC 3875 §4.1.18).
-    static func isOfProxies(_ name: String) -> Bool {
-        let name: String = name.parts(separatedBy: "_").joined(separator: "-")
-        return name == "forwarded" || name == "x-real-ip" || name.hasPrefix("x-forwarded-")
-    }
+    /// A client that is not believed says nothing of proxies before this node, or of the path.
+    var filter: RequestFilter { RequestFilter(isFromProxy: isBelieved, mayChangePath: isBelieved) }
 
     /// The path under which the proxy shows this node; empty if that is the root.
     private var outerPrefix: String {

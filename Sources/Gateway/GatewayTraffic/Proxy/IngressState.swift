@@ -55,6 +55,8 @@ struct IngressState {
     var waitsForContinue: Bool
     /// Whether the application has not said yet whether it speaks another protocol.
     var waitsForUpgrade: Bool
+    /// The protocols that the application may choose from.
+    let upgradeOffer: UpgradeOffer?
     /// Whether the next end is that of the request itself, and not of the other protocol's bytes.
     var awaitsRequestEnd: Bool
     var hasRequestEnded: Bool
@@ -179,11 +181,21 @@ struct IngressState {
         case .proceed:
             waitsForContinue = false
             requestContent()
-        case .response(let head): begin(head)
+        case .response(let head):
+            // A member with 0.4.0 passes every 101 on.
+            guard
+                head.status != .switchingProtocols
+                    || upgradeOffer?.isAccepted(by: head.fields) == true
+            else {
+                fail(.proxyBadAnswer(member), .final)
+                return toMember.append(.cancel(.failed))
+            }
+            begin(head)
         case .content(let content):
             flow.forward(content.count)
             if case .spooled(let spool) = download { spool.add(content) } else { write(content) }
-        case .end(let trailers):
+        case .end(let sent):
+            let trailers: HeaderFields = front.responseTrailers(sent)
             if case .spooled(let spool) = download {
                 isMemberDone = true
                 failover?.end()

@@ -41,7 +41,7 @@ package struct ProxySettings: Sendable, Equatable {
 /// A node has one without an application, from which `serving` makes one for each.
 package final class ProxyBackend: Sendable {
     /// Fields that the request has from this node, or not at all.
-    private static let replaced: [StaticString] = ["expect", "host"]
+    private static let replaced: [StaticString] = ["expect", "host", "pingd-login"]
 
     let settings: ProxySettings
     private let name: String
@@ -122,12 +122,14 @@ package final class ProxyBackend: Sendable {
         guard let target = allowed(head.target) else {
             return .failure(Refused(.notAllowed, "It does not allow that path (--proxy-path)."))
         }
-        // Removed here too, because the peer may not have done it.
-        var fields = head.fields.forwardable(except: Self.replaced)
-        fields.reserve(128)
         // Only a public listener relays `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
         let publicHost: String? = head.fields["Host"]
+        // Removed here too, because the peer may not have done it.
+        var fields = head.fields.forwardable(except: Self.replaced)
+        RequestFilter(isFromProxy: true, mayChangePath: publicHost == nil && settings.paths.isEmpty)
+            .apply(toHead: &fields)
+        fields.reserve(128)
         if caller != name, publicHost == nil { fields.append("Via", via) }
         let address = PublicAddress(forwardedIn: head.fields).map {
             ApplicationAddress(
@@ -140,20 +142,20 @@ package final class ProxyBackend: Sendable {
         address?.translateRequest(&fields)
         if address?.publicAddress.prefix.isEmpty == true { fields.remove("X-Forwarded-Prefix") }
         fields.append("Host", address?.authority ?? publicHost ?? authority)
-        if head.isUpgrade, let wanted = head.fields["Upgrade"] { fields.append("Upgrade", wanted) }
-        return .success(
-            Admitted(
-                request: ClientRequest(
-                    head.method,
-                    target,
-                    fields: fields,
-                    // The bytes of the other protocol are no body.
-                    length: head.isUpgrade ? .none : head.length
-                ),
-                upstream: upstream,
-                address: address
-            )
-        )
+        if head.isUpgrade, let offer = UpgradeOffer(head.fields["Upgrade"]) {
+            fields.append("Upgrade", offer.text)
+        }
+        // The bytes of the other protocol are no body.
+        let length: ClientRequest.Length = head.isUpgrade ? .none : head.length
+        var request = ClientRequest(head.method, target, fields: fields, length: length)
+        if fields.logsInConnection {
+            // The address tells apart the clients of a proxy, and those of a node with 0.4.0.
+            let marks: [String] = [RequestRelay.loginField, "X-Forwarded-For"].map {
+                head.fields[$0] ?? ""
+            }
+            request.loginOwner = (marks + [caller]).joined(separator: "\n")
+        }
+        return .success(Admitted(request: request, upstream: upstream, address: address))
     }
 
     struct Refused: Error {

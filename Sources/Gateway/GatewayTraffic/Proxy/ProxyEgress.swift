@@ -91,6 +91,8 @@ private struct State {
     var reader = RelayReader(.request)
     var flow = FlowCredit()
     var isHead = false
+    /// The fields of the head, if trailers may follow.
+    var headFields = HeaderFields()
     /// Whether the upstream knows the end of the request already, because there is no content.
     var isWhole = false
     /// The address of the application for the client and for itself; `nil` if the other node is an
@@ -183,6 +185,7 @@ private struct State {
                 request = (admitted.request, admitted.upstream)
                 address = admitted.address
                 isWhole = head.length == .none
+                if head.length == .chunked, !head.isUpgrade { headFields = head.fields }
                 guard head.expectsContinue else { return }
                 toCaller.append(.share(service.text))
                 opening = nil
@@ -195,7 +198,8 @@ private struct State {
             flow.forward(content.count)
             toUpstream.append(.write(Array(content)))
         case .end(let trailers):
-            if !isWhole { toUpstream.append(.finish(trailers)) }
+            guard !isWhole else { return }
+            toUpstream.append(.finish(RequestFilter.trailers(trailers, after: headFields)))
         case .proceed, .response, .refusal:
             break
         }

@@ -15,7 +15,7 @@ package struct ProxyHead: Sendable {
     /// `Forwarded` names the host, and the relayed head has the expectation of its own.
     private static let replaced: [StaticString] = [
         "host", "expect", "http2-settings", "x-forwarded-for", "x-forwarded-host",
-        "x-forwarded-proto", "x-forwarded-prefix",
+        "x-forwarded-proto", "x-forwarded-prefix", "pingd-login",
     ]
 
     /// This node's name as `Via` has it.
@@ -57,7 +57,7 @@ package struct ProxyHead: Sendable {
     {
         if !fields.contains("X-Request-Id") { fields.append("X-Request-Id", request.id) }
         let upgrade = Self.upgrade(request)
-        if let upgrade { fields.append("Upgrade", upgrade) }
+        if let upgrade { fields.append("Upgrade", upgrade.text) }
         let length: ClientRequest.Length =
             switch request.length {
             // The bytes of the other protocol are the body.
@@ -79,11 +79,9 @@ package struct ProxyHead: Sendable {
     ///
     /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
     /// and for HTTP/2, which every client can do without.
-    private static func upgrade(_ request: Request) -> String? {
-        guard request.version == .http11, request.length == .none,
-            let wanted = request.fields.wantedUpgrade, wanted.lowercased() != "h2c"
-        else { return nil }
-        return wanted
+    private static func upgrade(_ request: Request) -> UpgradeOffer? {
+        guard request.version == .http11, request.length == .none else { return nil }
+        return UpgradeOffer(request.fields.wantedUpgrade)
     }
 
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
@@ -107,7 +105,7 @@ package struct ProxyHead: Sendable {
         // A host has neither quotation marks nor backslashes: nothing needs an escape (RFC 7239).
         let host = address.authority.isEmpty ? "" : ";host=\"\(address.authority)\""
         let earlier = ForwardedAddress(request)
-        earlier.removeUnbelieved(from: &fields)
+        earlier.filter.apply(toHead: &fields)
         fields.append("Forwarded", "for=\(node ?? "unknown")\(host);proto=\(address.scheme)")
         let clients = earlier.clients(client)
         if !clients.isEmpty { fields.append("X-Forwarded-For", clients) }

@@ -83,6 +83,7 @@ final class ProxyIngress: Sendable {
                 isIdempotent: request.method.isIdempotent,
                 waitsForContinue: request.expectsContinue,
                 waitsForUpgrade: request.isUpgrade,
+                upgradeOffer: request.isUpgrade ? UpgradeOffer(request.fields["Upgrade"]) : nil,
                 awaitsRequestEnd: request.isUpgrade,
                 hasRequestEnded: request.length == .none,
                 responseKind: kind,

@@ -22,12 +22,14 @@ protocol RelayFront: Sendable {
     func key(of request: Request) -> String?
     /// The head for the client; `member` is given if this node has chosen it.
     func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields
     func response(for problem: Problem) -> Response
 }
 
 extension RelayFront {
     var forwardedClient: String? { nil }
     var buffersBodies: Bool { false }
+    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
 }
 
 /// Begins the requests of all listeners to applications.
@@ -47,6 +49,9 @@ package final class RequestRelay: Sendable {
         var client: StreamedExchange
         let record: RequestRecord
     }
+
+    /// The field that tells the instance's node whose login a request is a step of.
+    static let loginField: String = "Pingd-Login"
 
     let access: NodeAccess
     let traffic: ServiceTraffic
@@ -93,6 +98,10 @@ package final class RequestRelay: Sendable {
         do throws(Problem) {
             var head: RelayedRequest = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
+            if head.fields.logsInConnection, let connection = client.connection {
+                // No client can compute this value, because each process hashes with a random key.
+                head.fields.append(Self.loginField, "\(UInt(bitPattern: connection.hashValue))")
+            }
             let collects: Bool = front.buffersBodies && uploads.collects(head)
             if collects { head.expectsContinue = false }
             let order: Order = Order(
@@ -107,12 +116,23 @@ package final class RequestRelay: Sendable {
                 let upload: HeldUpload = HeldUpload(from: client, within: uploads) {
                     self.begin(order, after: $0)
                 }
-                return .open(timeout: timeout) { upload.receive($0) }
+                return open(request) { upload.receive($0) }
             }
             let ingress: ProxyIngress = try begin(order)
-            return .open(timeout: timeout) { ingress.receive($0) }
+            return open(request) { ingress.receive($0) }
         } catch {
             return refuse(record, error, with: front.response(for: error))
+        }
+    }
+
+    /// Leads the client's events to `listener`, with filtered trailers.
+    private func open(_ request: Request, _ listener: @escaping HeldUpload.Listener)
+        -> StreamedReply
+    {
+        guard request.length == .chunked else { return .open(timeout: timeout, listener) }
+        return .open(timeout: timeout) { [head = request.fields] event in
+            guard case .end(let trailers) = event else { return listener(event) }
+            listener(.end(trailers: RequestFilter.trailers(trailers, after: head)))
         }
     }
 

@@ -18,18 +18,11 @@ struct PublicFront: RelayFront {
     private static let proxyLimit: Int = 16
 
     private static let replaced: [StaticString] = ["host", "expect", "http2-settings"]
-    /// Fields that are taken from no client as they are.
+    /// Fields that only nodes write.
     ///
-    /// With `X-Forwarded-Prefix`, the instance's node would rewrite addresses. CGI would make the
-    /// variable `HTTP_PROXY` of `Proxy`.
-    private static let ofNobody: [StaticString] = [
-        "pingd-", "proxy", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto",
-        "x-forwarded-prefix", "x-original-url", "x-rewrite-url",
-    ]
-    /// The same, and all that applications take for the word of a proxy.
-    private static let ofNoVisitor: [StaticString] = [
-        "pingd-", "proxy", "x-forwarded-", "forwarded", "x-real-ip", "client-ip", "x-client-ip",
-        "true-client-ip", "x-original-url", "x-rewrite-url",
+    /// With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
+    private static let ofNodes: [StaticString] = [
+        "pingd-", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-forwarded-prefix",
     ]
     /// Fields of a response that can name members, or ports of the application.
     private static let hidden: [StaticString] = ["pingd-", "via", "alt-svc"]
@@ -68,7 +61,9 @@ struct PublicFront: RelayFront {
     func head(of request: Request) throws(Problem) -> RelayedRequest {
         guard !Self.isInLoop(request.fields) else { throw .proxyLoop }
         var fields: HeaderFields = request.fields.forwardable(except: Self.replaced)
-        fields.removeAll(like: isFromProxy ? Self.ofNobody : Self.ofNoVisitor)
+        // Few proxies remove the fields that change the path.
+        RequestFilter(isFromProxy: isFromProxy, mayChangePath: false).apply(toHead: &fields)
+        fields.removeAll(like: Self.ofNodes)
         fields.reserve(320)
         // Added anew, because `Connection: Host` would remove it.
         let host: String = request.fields["Host"] ?? ""
@@ -106,6 +101,12 @@ struct PublicFront: RelayFront {
         var fields: HeaderFields = head.fields
         fields.removeAll(like: Self.hidden)
         return Response(head.status, fields: fields)
+    }
+
+    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields {
+        var fields: HeaderFields = trailers
+        fields.removeAll(like: Self.hidden)
+        return fields
     }
 
     /// A missing or busy service is no fault of the visitor, and a 404 would have search engines

@@ -72,7 +72,7 @@ extension ClientConnection {
 
     /// The server has accepted another protocol (RFC 9110 §7.8), whose bytes follow.
     private mutating func upgrade(_ head: ResponseHead) throws(ResponseFault) -> ClientEvent {
-        guard asksToUpgrade else { throw .upgrade }
+        guard upgradeOffer?.isAccepted(by: head.fields) == true else { throw .upgrade }
         phase = .body
         keepsAlive = false
         endsWithConnection = true

@@ -49,8 +49,8 @@ package struct ClientConnection: ~Copyable, Sendable {
     /// The failure that `next` delivers.
     var failure: ClientFailure?
     var isToHead = false
-    /// Whether the request asks for another protocol.
-    var asksToUpgrade = false
+    /// The other protocols that the request asks for.
+    var upgradeOffer: UpgradeOffer?
     /// Whether the client has ended the bytes of another protocol.
     var hasEndedUpgrade = false
     var keepsAlive = false
@@ -84,7 +84,7 @@ package struct ClientConnection: ~Copyable, Sendable {
         phase = .head
         parser = ResponseParser()
         isToHead = request.method == .head
-        asksToUpgrade = request.fields.contains("Upgrade")
+        upgradeOffer = UpgradeOffer(request.fields["Upgrade"])
         interimCount = 0
         hasReceived = false
         since = now

@@ -30,6 +30,8 @@ package struct ClientRequest: Equatable, Sendable {
     /// `Transfer-Encoding`, and ignores them here.
     package var fields: HeaderFields
     package var length: Length
+    /// Identifies the client's own connection, so that the steps of its login meet one connection.
+    package var loginOwner: String?
 
     package init(
         _ method: HTTPMethod,

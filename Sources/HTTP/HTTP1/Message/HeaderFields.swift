@@ -108,29 +108,10 @@ package struct HeaderFields: Sendable {
         entries = entries.filter { !has($0, name) }
     }
 
-    /// Removes the fields whose name, in lower case, meets the condition.
-    package mutating func removeAll(whereName isUnwanted: (String) -> Bool) {
-        entries = entries.filter { !isUnwanted(string($0.name).lowercased()) }
-    }
-
-    /// Removes the fields called by one of `names`, which are in lower case; a name that ends with
-    /// a hyphen stands for all that begin with it.
-    ///
-    /// An underscore counts as a hyphen, as it does for CGI and its successors (RFC 3875 §4.1.18).
-    package mutating func removeAll(like names: [StaticString]) {
-        let (storage, hyphen) = (storage, UInt8(ascii: "-"))
-        let isUnwanted: (Entry) -> Bool = { entry in
-            names.contains { name in
-                let text = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
-                let excess: Int = entry.name.count - text.count
-                guard excess == 0 || excess > 0 && text.last == hyphen else { return false }
-                return text.indices.allSatisfy { index in
-                    let byte: UInt8 = ASCII.lowercased(storage[entry.name.lowerBound + index])
-                    return text[index] == (byte == UInt8(ascii: "_") ? hyphen : byte)
-                }
-            }
-        }
-        if entries.contains(where: isUnwanted) { entries.removeAll(where: isUnwanted) }
+    /// Removes the entries that meet the condition, and copies nothing if there are none.
+    mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
+        guard entries.contains(where: { isUnwanted(self, $0) }) else { return }
+        entries = entries.filter { !isUnwanted(self, $0) }
     }
 
     /// Replaces the values of the fields called by one of `names`, which are in lower case.

@@ -133,7 +133,7 @@ package enum ResponseFault: Error, Hashable, Sendable {
     case version
     /// The first line exceeds `limit` bytes.
     case statusLineTooLong(limit: Int)
-    /// The server changes the protocol (101), which no request asks for.
+    /// The server changes (101) to a protocol that the request has not asked for.
     case upgrade
     /// There are more than `limit` interim responses before the final one.
     case interimResponses(limit: Int)

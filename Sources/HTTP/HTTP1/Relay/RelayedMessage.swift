@@ -146,7 +146,7 @@ extension HeaderFields {
     }
 
     /// The fields that `Connection` names, without those that are never forwarded.
-    private var connectionOptions: Set<[UInt8]> {
+    var connectionOptions: Set<[UInt8]> {
         var options: Set<[UInt8]> = []
         let span = storage.span
         for entry in entries where span.holdsIgnoringCase("connection", at: entry.name) {

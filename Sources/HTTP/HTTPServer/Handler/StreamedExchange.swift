@@ -35,9 +35,12 @@ package struct StreamedExchange: Sendable {
         }
     }
 
+    /// Is the same for all requests of one connection; `nil` without a connection.
+    package let connection: ConnectionID?
     private let handle: @Sendable ([Action]) -> Void
 
     init(remote: LoopRemote, session: SessionID, request: UInt64) {
+        connection = ConnectionID(loop: ObjectIdentifier(remote), session: session)
         handle = { actions in
             remote.post(moving: actions.reduce(0) { $0 + $1.size }) { loop in
                 (loop.resident as? ServerLoop)?.sessions[session]?.perform(request, actions)
@@ -46,7 +49,10 @@ package struct StreamedExchange: Sendable {
     }
 
     /// Passes all actions to `handle`.
-    package init(_ handle: @escaping @Sendable ([Action]) -> Void) { self.handle = handle }
+    package init(_ handle: @escaping @Sendable ([Action]) -> Void) {
+        connection = nil
+        self.handle = handle
+    }
 
     package func perform(_ action: Action) { handle([action]) }
 
@@ -54,6 +60,12 @@ package struct StreamedExchange: Sendable {
     package func perform(_ actions: [Action]) {
         if !actions.isEmpty { handle(actions) }
     }
+}
+
+/// Identifies a client's connection among those of all servers of the process.
+package struct ConnectionID: Hashable, Sendable {
+    let loop: ObjectIdentifier
+    let session: SessionID
 }
 
 /// The events of a request whose handler gets the body while it arrives.
