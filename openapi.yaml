@@ -2566,7 +2566,8 @@ paths:
 
         - A response that has come through a third member names it in `Pingd-Detour`.
         - Headers of a single connection are removed. `Via`, `Forwarded` and `X-Forwarded-…` are
-          added; those of a client at a public address are removed first.
+          added; those of a client at a public address are removed first. `docs/api/headers.md` lists
+          the other headers and trailers that are removed.
         - Redirects and cookies in the response lead back through the proxy.
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
         - `Authorization` is removed if this gateway uses tokens.
@@ -2901,8 +2902,9 @@ paths:
       operationId: registerInstance
       summary: Register an instance at this node, change it, or renew it
       description: >-
-        The addresses must be within `--service-register`. The instance gets requests once its check
-        has passed. The same request again renews `ttl`. `docs/api/instances.md` has the rules.
+        The addresses must be within `--service-register`, which may limit the service's ports. The
+        instance gets requests once its check has passed. The same request again renews `ttl`.
+        `docs/api/instances.md` has the rules.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'

@@ -5,4 +5,5 @@ publish: {shop.example.com: shop}
 public-cert: /etc/pingd/site
 public-ready-path: /ready
 access-log: /var/log/pingd/access.log
-service-register: 127.0.0.1/32
+# The shop's token can publish only these ports, so keep other programs off them.
+service-register: {shop: "127.0.0.1:20000-20999"}

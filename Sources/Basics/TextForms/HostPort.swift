@@ -49,6 +49,13 @@ package struct HostPort: Equatable, Sendable {
         digits.utf8.allSatisfy { 0x30...0x39 ~= $0 } ? UInt16(digits) : nil
     }
 
+    /// Reads `8000` or `8000-8099`, with ports from 1 to 65535.
+    package static func portRange(_ text: String) -> ClosedRange<UInt16>? {
+        let ends: [UInt16] = text.parts(separatedBy: "-", atMost: 2).map { portNumber($0) ?? 0 }
+        guard let low = ends.first, let high = ends.last, 0 < low, low <= high else { return nil }
+        return low...high
+    }
+
     /// Writes `host:port`, or the host alone; an IPv6 literal gets brackets.
     package static func text(host: String, port: UInt16?) -> String {
         let host = host.contains(":") ? "[\(host)]" : host

@@ -49,7 +49,7 @@ extension Station {
         network: String = "127.0.0.0/24"
     ) throws -> Station {
         var settings = ServiceSettings()
-        settings.networks = [NetworkPrefix(cidr: network)].compactMap(\.self)
+        settings.registrable = [RegistrationRule(network)].compactMap(\.self)
         settings.defaults = [.checkInterval: "20ms", .checkTimeout: "1h"]
         settings.upstream = try upstream.map { try UpstreamAddress($0) }
         for (id, url) in urls {

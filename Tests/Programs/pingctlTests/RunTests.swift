@@ -201,6 +201,25 @@ import Testing
         try wait(forHealth: [], at: node)
     }
 
+    @Test func `a run takes a free port of its range, and no port beyond its service's own`() throws
+    {
+        // Two ports in a row.
+        var first: UInt16 = TestPort.next()
+        while case let next = TestPort.next(), next != first + 1 { first = next }
+        let range: String = "\(first)-\(first + 1)"
+        let node = try NodeProcess("web1", ["--service-register", "api=127.0.0.1:\(range)"])
+        let outside: RunningProgram = try start("echo begun", at: node.url)
+        #expect(try outside.waitForExit() == 77)
+        #expect(outside.errors.waitForEnd().contains("gives api only 127.0.0.1:\(range)"))
+        let runs: [RunningProgram] = try ["v1", "v2"].map {
+            try deploy($0, ["--port", range], at: node)
+        }
+        let full: RunningProgram = try start("echo begun", ["--port", range], at: node.url)
+        #expect(try full.waitForExit() == 64)
+        #expect(full.errors.waitForEnd().contains("127.0.0.1:\(range)"))
+        withExtendedLifetime(runs) {}
+    }
+
     @Test func `a refusal or a port in use starts no command`() throws {
         let node = try NodeProcess("web1")
         let refused: RunningProgram = try start("echo begun", at: node.url)

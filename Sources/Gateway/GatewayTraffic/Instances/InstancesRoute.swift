@@ -37,7 +37,7 @@ package struct InstancesRoute: Sendable {
         let name: InstanceName = try Self.name(in: request)
         try request.requireJSON()
         guard let settings = services.settings else { throw .nodeNotReached }
-        guard !settings.networks.isEmpty else {
+        guard !settings.registrable.isEmpty else {
             throw .notRegistrable("start pingd with --service-register, such as 127.0.0.1/32")
         }
         let isNew: Bool = try services.register(

@@ -3,12 +3,10 @@
 package import GatewayCluster
 import GatewayRequests
 package import HTTPClient
-import MemberAddresses
 import Reactor
 package import ServiceRouting
 package import TLS
 import TextForms
-package import Wire
 
 /// The instances of this node's settings, and the addresses that clients may register.
 package struct ServiceSettings: Sendable {
@@ -17,8 +15,8 @@ package struct ServiceSettings: Sendable {
     package var upstream: UpstreamAddress?
     /// The members that may reach a service; without a rule, all reach HTTP and none TCP.
     package var rules: [ServiceName: MemberRule] = [:]
-    /// The networks of `--service-register`.
-    package var networks: [NetworkPrefix] = []
+    /// The entries of `--service-register`.
+    package var registrable: [RegistrationRule] = []
     /// The options that the settings give to all instances, also to registered ones.
     package var defaults: [InstanceOption: String] = [:]
     /// The node's own listeners as `host:port`, which no registration may name.
@@ -73,9 +71,7 @@ package struct ServiceSettings: Sendable {
             guard let destination = destination(of: address) else {
                 throw .notRegistrable("\(address) is not an IP address within --service-register")
             }
-            guard networks.contains(where: { $0.contains(Endpoint(destination).address) }) else {
-                throw .notRegistrable("\(destination.host) is outside --service-register")
-            }
+            try registrable.check(destination, for: definition.name)
             guard !listeners.contains(where: { Self.isListening($0, at: destination) }) else {
                 throw .notRegistrable("\(destination) is a listener of this node")
             }

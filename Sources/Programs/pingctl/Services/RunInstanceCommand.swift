@@ -5,6 +5,7 @@ import GatewayAPI
 import Glibc
 import Reactor
 import ServiceRouting
+import TextForms
 
 /// `pingctl run`: a command as an instance of a service, from its start to its end.
 struct RunInstanceCommand: GatewayCommand {
@@ -14,7 +15,8 @@ struct RunInstanceCommand: GatewayCommand {
         discussion: """
             The command must listen on the port in the variable PORT, which also replaces {port} \
             in its arguments. pingctl keeps it registered, also if the node starts later or \
-            restarts. pingd must allow that with --service-register 127.0.0.1/32.
+            restarts. pingd must allow that with --service-register. If that gives the service \
+            its own ports, name them with --port.
 
             With --replace, the node's older instances drain once this one is healthy, and their \
             pingctl run ends with exit code 0. A command that is not healthy after --wait replaces \
@@ -45,8 +47,15 @@ struct RunInstanceCommand: GatewayCommand {
     )
     var host: String = "127.0.0.1"
 
-    @Option(help: ArgumentHelp("Port of the command. (default: a free one)", valueName: "number"))
-    var port: UInt16?
+    @Option(
+        help: ArgumentHelp(
+            "Port of the command, or a range like 20000-20999 to take a free one from. "
+                + "(default: any free one)",
+            valueName: "number"
+        ),
+        transform: Self.ports
+    )
+    var port: ClosedRange<UInt16>?
 
     @Option(help: "What the command speaks: http, https or tcp.")
     var scheme: String = "http"
@@ -157,16 +166,29 @@ struct RunInstanceCommand: GatewayCommand {
         Glibc.exit(try conclude(reason, ending, registration, session.console))
     }
 
+    /// Port 0 leaves the choice to the system.
+    private static func ports(_ text: String) throws -> ClosedRange<UInt16> {
+        guard let ports = UInt16(text).map({ $0...$0 }) ?? HostPort.portRange(text) else {
+            throw ValidationError("write a port like 3000, or a range like 20000-20999")
+        }
+        return ports
+    }
+
     /// Refuses a port that is in use, where the old version would pass the new one's check.
     private func unusedAddress() throws(PingctlError) -> SocketAddress {
-        guard let wanted = SocketAddress(literal: host, port: port ?? 0) else {
-            throw .cannotListen(address: host, errno: EINVAL)
+        let ports: ClosedRange<UInt16> = port ?? 0...0
+        var failure: Int32 = EADDRINUSE
+        // Runs that start together begin at different ports, since no command listens yet.
+        for step in 0..<ports.count where failure == EADDRINUSE {
+            let number = ports.lowerBound + UInt16((Int(getpid()) + step) % ports.count)
+            guard let wanted = SocketAddress(literal: host, port: number) else {
+                throw .cannotListen(address: host, errno: EINVAL)
+            }
+            do { return try ListeningSocket.unusedAddress(wanted) } catch { failure = error.code }
         }
-        do {
-            return try ListeningSocket.unusedAddress(wanted)
-        } catch {
-            throw .cannotListen(address: port == nil ? host : "\(wanted)", errno: error.code)
-        }
+        let first: String = HostPort.text(host: host, port: port?.lowerBound)
+        let rest: String = ports.count > 1 ? "-\(ports.upperBound)" : ""
+        throw .cannotListen(address: port == nil ? host : first + rest, errno: failure)
     }
 
     /// Whether the port is taken even at an address that no program would choose.

@@ -61,7 +61,7 @@ struct Configuration: Sendable {
         get { givenShutdownTimeout ?? (servesSites ? .seconds(30) : streamTimeout) }
         set { givenShutdownTimeout = newValue }
     }
-    var servesSites: Bool { !publicListeners.isEmpty || !services.networks.isEmpty }
+    var servesSites: Bool { !publicListeners.isEmpty || !services.registrable.isEmpty }
     /// The same for calls and streams.
     var streamTimeout: Duration { givenShutdownTimeout ?? .seconds(5) }
 

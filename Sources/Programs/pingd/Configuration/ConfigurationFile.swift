@@ -100,7 +100,9 @@ extension ConfigurationFile {
     }
 
     private static func takesKeys(_ setting: Setting) -> Bool {
-        ["meta", "forward", "publish", ServiceRuleText.setting].contains(setting.name)
+        ["meta", "forward", "publish", "service-register", ServiceRuleText.setting].contains(
+            setting.name
+        )
             || isAboutInstances(setting)
     }
 

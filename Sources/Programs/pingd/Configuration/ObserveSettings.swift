@@ -76,7 +76,7 @@ extension Configuration {
             "ping": pingPong.interval != nil, "service": !services.definitions.isEmpty,
             "dns": dnsAddress != nil, "forward": !forwards.isEmpty, "access-log": accessLog != nil,
             "service-allow": !services.rules.isEmpty, "public-listen": !publicListeners.isEmpty,
-            "service-register": !services.networks.isEmpty,
+            "service-register": !services.registrable.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {

@@ -49,7 +49,7 @@ enum ServiceRuleText {
     static func mistake(in settings: ServiceSettings) -> String? {
         let known: Set<ServiceName> = Set(settings.definitions.map(\.name))
         let unruled: [String] = known.subtracting(settings.rules.keys).map(\.text).sorted()
-        let mayRegister: Bool = !settings.networks.isEmpty
+        let mayRegister: Bool = !settings.registrable.isEmpty
         for name in settings.rules.keys.sorted() where !known.contains(name) {
             let limit: Int = min(2, name.text.utf8.count / 2)
             if let nearest = Spelling.nearest(to: name.text, among: unruled, atMost: limit) {

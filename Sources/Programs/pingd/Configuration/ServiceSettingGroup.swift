@@ -4,11 +4,9 @@ import GatewayCluster
 import GatewayRequests
 import GatewayTraffic
 import HTTPClient
-import MemberAddresses
 import Memberlist
 import ServiceRouting
 import TextForms
-import Wire
 
 /// The services of this node, and the host names under which clients reach all services.
 enum ServiceSettingGroup: SettingGroup {
@@ -48,13 +46,13 @@ enum ServiceSettingGroup: SettingGroup {
             .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
         Setting(.checkTimeout, "time", default: "2s")
             .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
-        Setting("service-register", \.services.networks, .list("cidr", networks)).reloadable(
-            by: .services
-        )
-        .help(
-            "Let clients register instances at addresses in this network, like 127.0.0.1/32; "
-                + "repeatable. (default: off)"
-        ),
+        Setting("service-register", \.services.registrable, .list("cidr", registrationRules))
+            .reloadable(by: .services)
+            .help(
+                "Let clients register instances at any port in this network, like 127.0.0.1/32, "
+                    + "or one service only at its own ports, like shop=127.0.0.1:20000-20999; "
+                    + "repeatable. (default: off)"
+            ),
         Setting("service-allow", \.services.rules, .list("name=members", ServiceRuleText.rules))
             .reloadable(by: .services).permitting
             .help(
@@ -124,12 +122,17 @@ enum ServiceSettingGroup: SettingGroup {
             ?? InstanceID(hash.value.hexadecimal(digits: 16)) ?? .standard
     }
 
-    private static func networks(_ texts: [String]) throws(SettingError) -> [NetworkPrefix] {
+    private static func registrationRules(_ texts: [String]) throws(SettingError)
+        -> [RegistrationRule]
+    {
         try PlainText.items(texts).map { text throws(SettingError) in
-            guard let network = NetworkPrefix(cidr: text) else {
-                throw SettingError("\(text.quoted) is not a network; write it like 127.0.0.1/32")
+            guard let rule = RegistrationRule(text) else {
+                throw SettingError(
+                    "\(text.quoted) is neither a network nor the ports of a service; write it like "
+                        + "127.0.0.1/32 or shop=127.0.0.1:20000-20999"
+                )
             }
-            return network
+            return rule
         }
     }
 
@@ -179,7 +182,7 @@ extension Configuration {
             throw refuse(ServiceRuleText.setting, reason)
         }
         if let reason = forwardMistake { throw refuse("forward", reason) }
-        if !node.lanes, !services.networks.isEmpty {
+        if !node.lanes, !services.registrable.isEmpty {
             throw refuse("service-register", "instances need lanes; leave out --no-lanes")
         }
         if !node.lanes,

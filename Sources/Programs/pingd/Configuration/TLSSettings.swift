@@ -107,7 +107,7 @@ extension Configuration {
         }
         guard
             proxy.upstream?.isSecure == true
-                || !services.networks.isEmpty
+                || !services.registrable.isEmpty
                 || serviceSettings.definitions.flatMap(\.addresses).contains(where: \.isSecure)
         else {
             guard upstreamAuthorities == nil else {

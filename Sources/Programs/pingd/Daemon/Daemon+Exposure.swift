@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Gateway
+import GatewayRequests
 import GatewayTraffic
 import Logging
+import ServiceRouting
 import TLS
 
 /// Warns in the log of what strangers can reach or read.
@@ -53,6 +55,22 @@ extension Daemon {
                 metadata: ["file": "\(key.path)"]
             )
         }
+    }
+
+    /// Warns of tokens for deploys that could publish another program than their own.
+    func warnOfDeployTokens(in configuration: Configuration) {
+        let tokens: [BearerToken] = configuration.httpTokens?.tokens ?? []
+        let open: [String] = Set(tokens.flatMap(\.deployed)).sorted().filter {
+            ServiceName($0).map(configuration.services.registrable.leavePortsOpen) == true
+        }
+        guard let first = open.first else { return }
+        logger.warning(
+            "a token for deploys may publish any port in the networks of --service-register",
+            metadata: [
+                "services": "\(Self.names(open))",
+                "advice": "give each service its ports, like \(first)=127.0.0.1:20000-20999",
+            ]
+        )
     }
 
     private static func names(_ all: [String]) -> String {

@@ -107,6 +107,9 @@ extension Daemon {
         if applied.contains(where: { ["publish", "public-cert"].contains($0.name) }) {
             warnOfPublicFiles(in: next)
         }
+        if applied.contains(where: { ["service-register", "http-token-file"].contains($0.name) }) {
+            warnOfDeployTokens(in: next)
+        }
     }
 
     /// Reports the end of a reload to those that wait for it, and begins the next one if any.

@@ -172,6 +172,7 @@ struct Daemon: Sendable {
             )
         }
         warnOfPublicFiles(in: configuration)
+        warnOfDeployTokens(in: configuration)
         for socket in configuration.sockets.all
         where !configuration.listeners.contains(where: { $0.address == .passed(socket) }) {
             logger.warning(
