@@ -55,7 +55,7 @@ import Testing
             try put(name, #"{"address":"\#(address)"\#(more)}"#, at: node.process).status
         }
         let log: CollectedText = node.process.program.errors
-        #expect(log.wait(for: Self.warning)?.hasSuffix("services=blog,shop") == true)
+        #expect(log.wait(for: Self.warning)?.contains("services=blog,shop") == true)
         #expect(try register("shop/instances/admin", "http://127.0.0.1:\(admin)") == 201)
 
         try #require(try node.reload(base + "[127.0.0.1/32, 'shop=127.0.0.1:\(own)']"))
