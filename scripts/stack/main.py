@@ -48,7 +48,9 @@ def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]
 def run(stack: Stack, options: argparse.Namespace) -> None:
     end = time.monotonic() + options.minutes * 60
     stack.boot()
-    trial = Trial(stack, (earlier.build if options.upgrade_from else build)(stack), options.seed)
+    if options.upgrade_from:
+        earlier.adapt(stack)
+    trial = Trial(stack, build(stack), options.seed)
     for action, name in earlier.plan(trial) if options.upgrade_from else plan(options, end):
         print(f"{time.monotonic():.2f} {name}: {action.__name__}", flush=True)
         action(trial, stack.hosts[name])

@@ -26,8 +26,6 @@ class Entrance:
     port: int
     ready_path: str
     tls: ssl.SSLContext | None = None
-    prefix: str = ""
-    headers: dict[str, str] = field(default_factory=dict)
 
 
 class Backend:
@@ -74,13 +72,13 @@ class Backend:
         connection.sock.settimeout(RESPONSE_SECONDS)
         if request.item:
             body = f"item={request.item}".encode()
-            connection.request("POST", entrance.prefix + "/orders", headers=entrance.headers | {
+            connection.request("POST", "/orders", headers={
                 "Content-Type": "application/x-www-form-urlencoded",
                 "Content-Length": str(len(body))})
             time.sleep(pause)
             connection.send(body)
         else:
-            connection.request("GET", entrance.prefix + "/", headers=entrance.headers)
+            connection.request("GET", "/")
         response = connection.getresponse()
         request.text, request.status = response.read().decode().strip(), response.status
         if not response.will_close and self.is_ready:
