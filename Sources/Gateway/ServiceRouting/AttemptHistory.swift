@@ -10,6 +10,8 @@ package enum AttemptFailure: Equatable, Sendable {
     case overloaded
     /// The application has closed the connection, perhaps after executing the request.
     case broken
+    /// The application has begun a response, which was malformed or broke off.
+    case badResponse
     /// The instance's checks time out, and the request may still run there.
     ///
     /// The oldest request at the instance is the one that may occupy it.
@@ -69,7 +71,7 @@ package struct AttemptHistory: Sendable {
         case .broken: method != .other && !isSuspect
         case .stalled(isOldest: true): method == .safe && !isSuspect && quick.contains(target)
         case .stalled, .uncertain: method == .safe
-        case .timedOut, .final: false
+        case .badResponse, .timedOut, .final: false
         }
     }
 }

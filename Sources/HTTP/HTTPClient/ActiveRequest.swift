@@ -21,6 +21,8 @@ final class ActiveRequest {
     var attempts = 0
     var isRetried = false
     private(set) var isOver = false
+    /// Whether the head of the final response was reported.
+    private(set) var hasHead: Bool = false
     /// Bytes of the response's body that were delivered and not consumed.
     private(set) var unconsumed = 0
     /// Bytes of the request's body that were written and not taken.
@@ -93,6 +95,7 @@ final class ActiveRequest {
     func report(_ event: UpstreamEvent) {
         guard !isOver else { return }
         switch event {
+        case .head: hasHead = true
         case .body(let content): unconsumed += content.count
         case .taken(let count): untaken -= count
         default: break

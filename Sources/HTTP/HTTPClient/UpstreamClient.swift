@@ -168,6 +168,8 @@ package struct UpstreamSettings: Sendable, Equatable {
 
 /// The events of a request to an upstream; the last one is `end` or `failed`.
 package enum UpstreamEvent: Equatable, Sendable {
+    /// Bytes of a response have arrived, but no final head will: `failed` follows.
+    case unfinishedHead
     /// An interim response, such as 100 or 103.
     case interim(HTTPStatus, HeaderFields)
     /// The head of the final response; `length` is `nil` if the body ends with the connection.

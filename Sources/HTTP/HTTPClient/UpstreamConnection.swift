@@ -306,6 +306,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
                 close()
             }
         case .failed(let failure):
+            if failure == .closed, machine.hasReceived, !exchange.hasHead {
+                exchange.report(.unfinishedHead)
+            }
             let isStale = failure == .closed && hasServed && !machine.hasReceived
             close()
             // A retry must not meet another connection that the upstream has given up.

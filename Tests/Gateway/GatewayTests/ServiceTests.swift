@@ -310,6 +310,21 @@ extension Upstream {
         #expect(cluster.spare.heads.withLock { $0.isEmpty })
     }
 
+    @Test(arguments: [
+        "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\nok",
+        "HTTP/1.1 200 OK\r\nX Served: 1\r\nContent-Length: 0\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf", "HTTP/1.1 200 OK\r\nContent-Le",
+        "HTTP/1.1 103 Early Hints\r\n\r\n",
+    ])
+    func `a request whose response has begun is not repeated`(_ response: String) async throws {
+        let cluster = try await Cluster(first: try breaking(after: response).url)
+        for method in ["GET", "DELETE"] {
+            let answer: TestResponse = try cluster.ask(method, "/a")
+            #expect(answer.status == 502 && answer.body.contains("bad-upstream-answer"))
+        }
+        #expect(cluster.spare.heads.withLock { $0.isEmpty })
+    }
+
     @Test func `the limits of methods apply, and are not evaded at another instance`() async throws
     {
         var limits = ProxySettings()

@@ -233,6 +233,23 @@ import Testing
         #expect(reply.suffix(15) == Array(repeating: 0, count: 9) + Array(repeating: 255, count: 6))
     }
 
+    @Test func `a refusal after a response has a released code, and 0.4.0's is understood`() throws
+    {
+        let own = RelayRefusal(.broken, "No.", followsResponse: true)
+        #expect(RelayWriter.refusal(own) == [5, 0, 0, 0, 5, 5] + Array("No. ".utf8))
+        let released: [String: Bool] = [
+            "The application's response is malformed (fieldsTooLarge).": true,
+            "The headers of the application's response are too large; make them shorter.": true,
+            "The application closed the connection before its response was complete.": false,
+        ]
+        for (sentence, followsResponse) in released {
+            var reader = RelayReader(.response(isToHead: false))
+            reader.receive([5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 5] + sentence.utf8)
+            let expected = RelayRefusal(.broken, sentence, followsResponse: followsResponse)
+            #expect(try reader.next() == .refusal(expected))
+        }
+    }
+
     /// Covers the frames that a whole request and its response do not have.
     ///
     /// `RelayTests` show that what is written is read again.

@@ -107,6 +107,7 @@ private struct State {
     /// Bytes of content for which the reply waits, so that a short response goes into one piece.
     var awaited = 0
     var hasHead = false
+    var hasUnfinishedHead: Bool = false
     /// Bytes of content that the upstream has sent.
     var received = 0
     /// Bytes for which the upstream has got new credit.
@@ -222,6 +223,8 @@ private struct State {
         case .interim:
             // 1xx responses are for the next hop; the caller was told to go on already.
             break
+        case .unfinishedHead:
+            hasUnfinishedHead = true
         case .head(let status, let fields, let length):
             receiveHead(status, fields, length)
         case .body(let content):
@@ -239,7 +242,7 @@ private struct State {
             backend.counts.broken.increment()
             // Once the reply has begun, the caller can no longer get an error instead.
             if hasHead, opening == nil { return giveUp() }
-            refuse(RelayRefusal(error))
+            refuse(RelayRefusal(error, afterBytes: hasHead || hasUnfinishedHead))
         }
     }
 
@@ -263,12 +266,7 @@ private struct State {
         guard let bytes = RelayWriter.response(head) else {
             backend.counts.broken.increment()
             toUpstream.append(.cancel)
-            return refuse(
-                RelayRefusal(
-                    .broken,
-                    "The headers of the application's response are too large; make them shorter."
-                )
-            )
+            return refuse(.largeHead)
         }
         guard opening != nil else {
             toCaller.append(.write(bytes, isLast: false))
@@ -341,26 +339,5 @@ private struct State {
         isOver = true
         toCaller.append(.cancel(.failed))
         toUpstream.append(.cancel)
-    }
-}
-
-extension RelayRefusal {
-    fileprivate static let tooManyStreams: RelayRefusal = RelayRefusal(
-        .overloaded,
-        "It has too many open requests to the application (--proxy-streams, or its limit of open "
-            + "files); nothing was done."
-    )
-
-    fileprivate init(_ error: UpstreamError) {
-        let code: Code =
-            switch error {
-            case .invalidRequest, .requestLength: .invalidRequest
-            case .overloaded: .overloaded
-            case .unreachable, .connectTimeout: .unreachable
-            case .headTimeout, .writeStall, .bodyTimeout: .timeout
-            // The application may have got a request that this node cuts off at its end.
-            case .closed, .malformed, .windowExceeded, .stopped: .broken
-            }
-        self.init(code, error.sentence)
     }
 }

@@ -53,7 +53,7 @@ package final class RequestMonitor: Sendable {
             switch failure {
             case .notReached, .final: "not reached or not allowed"
             case .overloaded: "overloaded"
-            case .broken: "bad-upstream-answer"
+            case .broken, .badResponse: "bad-upstream-answer"
             case .stalled, .timedOut: "timeout"
             case .uncertain: "call-lost"
             }

@@ -135,7 +135,7 @@ extension AttemptFailure {
             switch refusal.code {
             case .noUpstream, .unreachable: .notReached
             case .overloaded: .overloaded
-            case .broken: .broken
+            case .broken: refusal.followsResponse ? .badResponse : .broken
             case .timeout: .timedOut
             case .notAllowed where refusal.sentence.hasSuffix(ServiceAccess.mark): .notReached
             case .notAllowed, .invalidRequest: .final

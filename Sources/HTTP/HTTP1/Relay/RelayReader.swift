@@ -140,9 +140,8 @@ package struct RelayReader: Sendable {
             guard let code = RelayRefusal.Code(rawValue: UInt8(try cursor.number(1))) else {
                 throw .invalid
             }
-            let sentence = String(decoding: cursor.rest(), as: UTF8.self)
             state = .done
-            event = .refusal(RelayRefusal(code, sentence))
+            event = .refusal(RelayRefusal(code, decoding: cursor.rest()))
         case .end, .content:
             guard bodyLeft ?? 0 == 0 else { throw .length }
             state = .done

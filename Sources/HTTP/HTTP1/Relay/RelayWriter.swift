@@ -77,7 +77,7 @@ package enum RelayWriter {
     package static func refusal(_ refusal: RelayRefusal) -> [UInt8] {
         var frame = begin(.refusal, reserving: RelayRefusal.sentenceBytes, HeaderFields())
         frame.append(refusal.code.rawValue)
-        frame += refusal.sentence.utf8
+        frame += refusal.encoded
         finish(&frame)
         return frame
     }

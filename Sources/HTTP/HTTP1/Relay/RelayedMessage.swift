@@ -77,12 +77,17 @@ package struct RelayRefusal: Equatable, Sendable {
     package let code: Code
     /// The explanation, of at most `sentenceBytes`.
     package let sentence: String
+    /// Whether the application had begun a response, so that the request must not be repeated.
+    ///
+    /// Only a refusal with the code `broken` says so.
+    package let followsResponse: Bool
 
     package static let sentenceBytes = 1_024
 
     /// Cuts a longer sentence behind a whole character.
-    package init(_ code: Code, _ sentence: String) {
+    package init(_ code: Code, _ sentence: String, followsResponse: Bool = false) {
         self.code = code
+        self.followsResponse = followsResponse && code == .broken
         var bytes = 0
         let kept = sentence.prefix {
             bytes += $0.utf8.count
@@ -90,6 +95,31 @@ package struct RelayRefusal: Equatable, Sendable {
         }
         self.sentence = String(kept)
     }
+}
+
+/// The bytes of a refusal after its code.
+extension RelayRefusal {
+    /// The last byte if `followsResponse`.
+    ///
+    /// Releases up to 0.4.0 reject another code, and take this byte for a part of the sentence.
+    private static let responseMark: UInt8 = ASCII.space
+    /// How those releases begin the sentences of responses that they refuse.
+    private static let releasedBeginnings: [String] = [
+        "The application's response is malformed (",
+        "The headers of the application's response are too large;",
+    ]
+
+    init(_ code: Code, decoding bytes: ArraySlice<UInt8>) {
+        let isMarked: Bool = code == .broken && bytes.last == Self.responseMark
+        self.init(
+            code,
+            String(decoding: bytes.dropLast(isMarked ? 1 : 0), as: UTF8.self),
+            followsResponse: isMarked
+                || Self.releasedBeginnings.contains { bytes.starts(with: $0.utf8) }
+        )
+    }
+
+    var encoded: [UInt8] { Array(sentence.utf8) + (followsResponse ? [Self.responseMark] : []) }
 }
 
 extension HeaderFields {
