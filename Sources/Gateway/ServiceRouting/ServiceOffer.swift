@@ -156,7 +156,7 @@ package enum ServiceState: Equatable, Sendable {
         case .unknown: "The member announces a state that this pingd does not know."
         case .failing(.refused): "The application does not accept connections."
         case .failing(.timeout): "The application does not answer its check in time."
-        case .failing(.busy): "The application has open requests, and its check times out."
+        case .failing(.busy): "The application is full, or too busy to answer its check in time."
         case .failing(.command): "The command of the check fails."
         case .failing(.status(let code)): "The check gets the status \(code)."
         case .failing(.broken): "The check gets no complete HTTP response."
@@ -166,10 +166,10 @@ package enum ServiceState: Equatable, Sendable {
 
 /// Why the check of a service has failed.
 package enum CheckFailure: Equatable, Sendable {
-    /// No connection could be made.
+    /// No connection could be made, or the server has turned it away.
     case refused
     case timeout
-    /// The check has timed out while the application works on requests.
+    /// The check has timed out while the application works on requests, or the server is full.
     case busy
     /// The command of the check has failed.
     case command

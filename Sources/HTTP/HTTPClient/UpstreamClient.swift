@@ -58,9 +58,24 @@ package final class UpstreamClient: Sendable {
         return check(request, for: path == nil ? .connectionCheck : .check, completion)
     }
 
-    /// Connects and hangs up; `listener` gets `connected`, and then `reacted` if the upstream does.
-    package func knock(_ listener: @escaping @Sendable (UpstreamCheck) -> Void) -> UpstreamRequest {
-        check(ClientRequest(.get, "/", fields: [:]), for: .knock, listener)
+    /// Connects to a server of any protocol; the request's `write` and `finish` go to the socket.
+    ///
+    /// With `isHidden`, only the server's system takes part, and `connected` is the only event.
+    package func knock(isHidden: Bool, _ listener: @escaping @Sendable (KnockEvent) -> Void)
+        -> UpstreamRequest
+    {
+        let request = ClientRequest(.get, "/", fields: [:])
+        return start(request, for: isHidden ? .hiddenKnock : .knock) { events in
+            for event in events {
+                switch event {
+                case .taken: listener(.connected)
+                case .body(let bytes): listener(.received(bytes))
+                case .end: listener(isHidden ? .connected : .closed)
+                case .failed(let error): listener(.failed(error))
+                default: break
+                }
+            }
+        }
     }
 
     private func check(
@@ -72,8 +87,7 @@ package final class UpstreamClient: Sendable {
             for event in events {
                 switch (event, purpose) {
                 case (.head(let status, _, _), .check): listener(.responded(status))
-                case (.end, .connectionCheck), (.taken, .knock): listener(.connected)
-                case (.end, .knock): listener(.reacted)
+                case (.end, .connectionCheck): listener(.connected)
                 case (.failed(let error), _): listener(.failed(error))
                 default: break
                 }
@@ -118,15 +132,24 @@ enum RequestPurpose: Sendable {
     case check
     /// The request is complete once its connection is made, and is never sent.
     case connectionCheck
-    /// Only the end of the stream is sent; the request is complete when anything comes back.
+    /// Bytes pass without HTTP; the request is complete when the server closes the connection.
     case knock
+    /// The connection is reset before the server can accept it.
+    case hiddenKnock
+}
+
+/// The events of `UpstreamClient.knock`.
+package enum KnockEvent: Equatable, Sendable {
+    case connected
+    case received([UInt8])
+    /// The server has closed or reset the connection, or has said more than a check reads.
+    case closed
+    case failed(UpstreamError)
 }
 
 /// The result of checking an upstream.
 package enum UpstreamCheck: Equatable, Sendable {
     case connected
-    /// The program has sent something or closed the connection, so it does not hang.
-    case reacted
     case responded(HTTPStatus)
     case failed(UpstreamError)
 }

@@ -35,6 +35,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private static let leastPiece = 16 * 1024
     /// Most bytes written in one turn, so that other connections get theirs.
     private static let bytesPerTurn = 1024 * 1024
+    /// Bytes of a server after which a knock ends.
+    private static let knockBytes: Int = 4 * 1024
 
     /// Takes a socket that is connecting for `exchange`.
     init(
@@ -61,8 +63,11 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
 
     /// Sends `exchange`; the connection must be idle.
     func begin(_ exchange: ActiveRequest) {
-        if exchange.purpose == .connectionCheck { return completeCheck(exchange) }
-        if exchange.purpose == .knock { return knock(exchange) }
+        switch exchange.purpose {
+        case .connectionCheck, .hiddenKnock: return completeCheck(exchange)
+        case .knock: return knock(exchange)
+        case .relay, .check: break
+        }
         self.exchange = exchange
         exchange.connection = self
         exchange.isSent = true
@@ -76,10 +81,24 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     /// Waits without a deadline; the request's owner cancels it.
     private func knock(_ exchange: ActiveRequest) {
         if let timer = timer.take() { upstream.loop.cancel(timer.id) }
-        shutDown()
+        exchange.isSent = true
+        // A server that hangs would find the connection later, and count a broken handshake.
+        socket.resetAtClose()
         try? watch(.read)
         exchange.report(.taken(0))
         exchange.deliver()
+    }
+
+    private func readAnswer(to knock: ActiveRequest) {
+        let bytes: [UInt8]?
+        do { bytes = try socket.read(atMost: Self.knockBytes) } catch { bytes = [] }
+        guard let bytes else { return }
+        socket.resetAtClose(false)
+        if !bytes.isEmpty { knock.report(.body(bytes)) }
+        guard !bytes.isEmpty, knock.unconsumed < Self.knockBytes else {
+            return completeCheck(knock)
+        }
+        knock.deliver()
     }
 
     private func completeCheck(_ exchange: ActiveRequest) {
@@ -88,11 +107,17 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     }
 
     func write(_ content: [UInt8]) {
+        // The few bytes of a knock always fit, and a failure shows in the next read.
+        if exchange?.purpose == .knock {
+            _ = content.withUnsafeBytes { try? socket.write($0) }
+            return
+        }
         machine.write(content, at: now)
         scheduleEndOfTurn()
     }
 
     func endRequest(_ trailers: HeaderFields) {
+        if exchange?.purpose == .knock { return shutDown() }
         machine.endRequest(trailers: trailers, at: now)
         scheduleEndOfTurn()
     }
@@ -133,7 +158,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             begin(exchange)
             return
         }
-        if let exchange, exchange.purpose == .knock { return completeCheck(exchange) }
+        if let exchange, exchange.purpose == .knock { return readAnswer(to: exchange) }
         if watched?.contains(.read) == true, readiness.contains(.read) || hasHungUp {
             read()
         } else if hasHungUp, watched?.contains(.write) != true {

@@ -155,7 +155,10 @@ final class UpstreamPool {
             exchange.attempts += 1
             count { $0.connects += 1 }
             do throws(Errno) {
-                let socket = try StreamSocket.connecting(to: addresses[index])
+                let socket = try StreamSocket.connecting(
+                    to: addresses[index],
+                    isHidden: exchange.purpose == .hiddenKnock
+                )
                 _ = try UpstreamConnection(
                     socket,
                     addressIndex: index,

@@ -20,12 +20,16 @@ package struct StreamSocket: ~Copyable {
     /// The socket becomes writable when the attempt has ended, and the first write fails if the
     /// attempt has. A unix socket without room for another connection throws `Errno.tryAgain`.
     ///
-    /// `sendsAtOnce` sets `TCP_NODELAY`.
+    /// `sendsAtOnce` sets `TCP_NODELAY`. `isHidden` holds back the last step of TCP's handshake
+    /// for 200 ms, and has the close reset. A socket that is closed at once then never reaches the
+    /// server's `accept`.
     package static func connecting(
         to address: SocketAddress,
-        sendsAtOnce: Bool = true
+        sendsAtOnce: Bool = true,
+        isHidden: Bool = false
     ) throws(Errno) -> StreamSocket {
         let descriptor = try Descriptor.socket(address.family, SOCK_STREAM)
+        if isHidden { try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_DEFER_ACCEPT, to: 1) }
         do throws(Errno) {
             try descriptor.connect(address)
         } catch {
@@ -33,6 +37,7 @@ package struct StreamSocket: ~Copyable {
         }
         let socket = StreamSocket(adopting: descriptor, peer: address)
         if case .unix = address {} else if sendsAtOnce { socket.setNoDelay() }
+        if isHidden { socket.resetAtClose() }
         return socket
     }
 

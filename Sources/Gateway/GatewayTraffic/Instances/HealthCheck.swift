@@ -14,6 +14,18 @@ enum CheckResult: Equatable, Sendable {
     case passed(byRedirect: Bool)
     /// The text is a sentence.
     case failed(CheckFailure, String)
+    /// The server has accepted the connection, and refused its client; the text is a sentence.
+    case turnedAway(String)
+
+    init(_ verdict: TCPCheck.Verdict) {
+        self =
+            switch verdict {
+            case .passed: .passed(byRedirect: false)
+            case .full(let words): .failed(.busy, "The server is full: \(words)".asSentence)
+            case .refusing(""): .turnedAway("The server closes each connection at once.")
+            case .refusing(let words): .turnedAway("The server refuses: \(words)".asSentence)
+            }
+    }
 
     init(_ failure: CheckFailure) {
         self = .failed(failure, ServiceState.failing(failure).reason ?? "")
@@ -33,12 +45,10 @@ final class HealthCheck: Sendable {
         var request: UpstreamRequest?
         var command: Task<Void, Never>?
         var startupStatuses: ClosedRange<Int>?
-        /// How many knocks in a row the application has reacted to, up to `reactionsNeeded`.
-        var reactions: Int = 0
+        var tcp: TCPCheck
     }
 
-    /// Some applications never react, so silence counts as a hang only after this many reactions.
-    private static let reactionsNeeded: Int = 3
+    private typealias Finish = @Sendable (CheckResult) -> Void
 
     private let instance: InstanceDefinition
     private let client: UpstreamClient
@@ -57,7 +67,8 @@ final class HealthCheck: Sendable {
     ) {
         (self.instance, self.client, self.report) = (instance, client, report)
         let asksOnce: Bool = instance.speaksHTTP && instance.check.path == nil
-        state = Mutex(State(startupStatuses: asksOnce ? startupStatuses : nil))
+        let tcp = TCPCheck(timeout: instance.check.timeout)
+        state = Mutex(State(startupStatuses: asksOnce ? startupStatuses : nil, tcp: tcp))
         client.thread.after(.zero) { [weak self] in self?.begin() }
     }
 
@@ -78,7 +89,7 @@ final class HealthCheck: Sendable {
         let next: Instant =
             MonotonicClock.now + check.interval
             * (present.round == 1 ? .random(in: 0.5...1.0) : 1.0)
-        let finish: @Sendable (CheckResult) -> Void = { [weak self, round = present.round] in
+        let finish: Finish = { [weak self, round = present.round] in
             self?.finish(round, with: $0, next: next)
         }
         if let command = check.command {
@@ -89,27 +100,48 @@ final class HealthCheck: Sendable {
         }
         let statuses: [ClosedRange<Int>]? = present.startupStatuses.map { [$0] } ?? check.statuses
         let path: String? = present.startupStatuses == nil ? check.path : "/"
-        let request: UpstreamRequest =
-            path == nil && !instance.speaksHTTP
-            ? knock(after: present.reactions, finish)
-            : client.check(path: path, host: check.host) {
-                finish(Self.judge($0, expecting: statuses))
-            }
+        guard path != nil || instance.speaksHTTP else { return knock(present.round, finish) }
+        let request: UpstreamRequest = client.check(path: path, host: check.host) {
+            finish(Self.judge($0, expecting: statuses))
+        }
         state.withLock { $0.request = request }
         client.thread.after(check.timeout) { finish(CheckResult(.timeout)) }
     }
 
-    /// Checks a TCP server, whose system accepts connections even while it hangs.
-    private func knock(after reactions: Int, _ finish: @escaping @Sendable (CheckResult) -> Void)
-        -> UpstreamRequest
-    {
-        client.knock { [weak self] result in
-            if result == .connected, reactions == Self.reactionsNeeded { return }
-            // After a refusal, another program may take the port.
-            self?.state.withLock {
-                $0.reactions = result == .reacted ? min(reactions + 1, Self.reactionsNeeded) : 0
+    /// Checks a TCP server, as `TCPCheck` decides.
+    private func knock(_ round: Int, _ finish: @escaping Finish) {
+        let isHidden: Bool = state.withLock { $0.tcp.begin() }
+        let request: UpstreamRequest = client.knock(isHidden: isHidden) { [weak self] event in
+            switch event {
+            case .connected: self?.advance(round, with: .connected, finish)
+            case .received(let bytes): self?.advance(round, with: .received(bytes), finish)
+            case .closed: self?.advance(round, with: .closed, finish)
+            case .failed(let error):
+                if error.isRefusal { self?.advance(round, with: .unreachable, finish) }
+                finish(CheckResult(error))
             }
-            finish(Self.judge(result, expecting: nil))
+        }
+        state.withLock { $0.request = request }
+        client.thread.after(instance.check.timeout) { [weak self] in
+            self?.advance(round, with: .timeout, finish)
+            finish(CheckResult(.timeout))
+        }
+    }
+
+    private func advance(_ round: Int, with event: TCPCheck.Event, _ finish: @escaping Finish) {
+        let (actions, request): ([TCPCheck.Action], UpstreamRequest?) = state.withLock {
+            ($0.round == round ? $0.tcp.receive(event) : [], $0.request)
+        }
+        for action in actions {
+            switch action {
+            case .send(let bytes): request?.write(bytes)
+            case .hangUp: request?.finish()
+            case .judge(let verdict): finish(CheckResult(verdict))
+            case .listen(let time):
+                client.thread.after(time) { [weak self] in
+                    self?.advance(round, with: .silence, finish)
+                }
+            }
         }
     }
 
@@ -130,7 +162,7 @@ final class HealthCheck: Sendable {
         -> CheckResult
     {
         switch result {
-        case .connected, .reacted: return .passed(byRedirect: false)
+        case .connected: return .passed(byRedirect: false)
         case .failed(let error): return CheckResult(error)
         case .responded(let status):
             let code: Int = Int(status.code)

@@ -25,7 +25,12 @@ struct InstanceTarget: Sendable {
     var isConfirmed: Bool { health.state == .healthy && result != nil && failure == nil }
 
     /// Why the last check has failed, as a sentence.
-    var failure: String? { if case .failed(_, let sentence) = result { sentence } else { nil } }
+    var failure: String? {
+        switch result {
+        case .failed(_, let sentence), .turnedAway(let sentence): sentence
+        case .passed, nil: nil
+        }
+    }
 
     /// Takes a result; returns whether anything is different now.
     mutating func note(_ result: CheckResult, at now: Instant) -> Bool {
@@ -35,7 +40,8 @@ struct InstanceTarget: Sendable {
         case .passed:
             application.responded()
             health.add(nil)
-        case .failed where health.state == .starting && now < startupEnd: break
+        case _ where health.state == .starting && now < startupEnd: break
+        case .turnedAway: health.add(.refused, wasConnected: true)
         case .failed(.timeout, _) where application.isBusy: health.add(.busy)
         case .failed(let failure, _): health.add(failure)
         }

@@ -19,7 +19,9 @@ package struct CheckedHealth: Equatable, Sendable {
     package init() {}
 
     /// Takes the result of a check; `nil` for a good one.
-    package mutating func add(_ failure: CheckFailure?) {
+    ///
+    /// `wasConnected` if the application has accepted the connection, and has only then refused.
+    package mutating func add(_ failure: CheckFailure?, wasConnected: Bool = false) {
         guard let failure else {
             (passes, failures) = (min(passes + 1, Self.passesToRecover), 0)
             let isTrusted: Bool = state == .starting || state == .failing(.busy)
@@ -29,7 +31,8 @@ package struct CheckedHealth: Equatable, Sendable {
         passes = 0
         failures = state == .failing(failure) ? 0 : failures + 1
         let isServing: Bool = state == .healthy || state == .failing(.busy)
-        let isCertain: Bool = state == .starting || (isServing && failure == .refused)
+        let isGone: Bool = failure == .refused && !wasConnected
+        let isCertain: Bool = state == .starting || (isServing && isGone)
         guard isCertain || failures >= Self.failuresToFail else { return }
         (state, failures) = (.failing(failure), 0)
     }
