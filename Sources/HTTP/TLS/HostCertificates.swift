@@ -56,17 +56,43 @@ package final class HostCertificates: Sendable {
 
     private static func names(of identity: ServerIdentity) -> [String] {
         var names: [String] = []
-        withUnsafeMutablePointer(to: &names) { list in
-            copenssl_hosts(
-                identity.context,
-                { text, list in
-                    let bytes = UnsafeRawBufferPointer(start: text.bytes, count: text.count)
-                    list.assumingMemoryBound(to: [String].self).pointee
-                        .append(String(decoding: bytes, as: UTF8.self).lowercased())
-                },
-                list
-            )
+        withUnsafeMutablePointer(to: &names) {
+            copenssl_hosts(identity.context, { appendName($0, to: $1) }, $0)
         }
         return names
     }
+}
+
+extension CertificateFile {
+    /// What a file holds, as far as that can be told without a key.
+    package enum Contents: Equatable, Sendable {
+        /// The DNS names of the certificates; an authority's have none.
+        case certificates(hosts: [String])
+        /// A certificate that cannot be read.
+        case damaged
+        /// PEM that is neither a certificate nor a private key: parameters, a request, a CRL.
+        case otherPEM
+        /// A private key alone, or no PEM at all.
+        case noCertificate
+    }
+
+    package var hasPrivateKey: Bool { text.firstRange(of: "PRIVATE KEY-----".utf8) != nil }
+
+    package var contents: Contents {
+        guard text.firstRange(of: "-----BEGIN ".utf8) != nil else { return .noCertificate }
+        guard copenssl_tls_problem() == nil else { return .damaged }
+        var hosts: [String] = []
+        let count: Int32 = withUnsafeMutablePointer(to: &hosts) { list in
+            withText { copenssl_hosts_in($0, { appendName($0, to: $1) }, list) }
+        }
+        guard count == 0 else { return count > 0 ? .certificates(hosts: hosts) : .damaged }
+        return hasPrivateKey ? .noCertificate : .otherPEM
+    }
+}
+
+/// Appends a DNS name to the `[String]` at `list`.
+private func appendName(_ text: copenssl_text, to list: UnsafeMutableRawPointer) {
+    let bytes = UnsafeRawBufferPointer(start: text.bytes, count: text.count)
+    list.assumingMemoryBound(to: [String].self).pointee
+        .append(String(decoding: bytes, as: UTF8.self).lowercased())
 }

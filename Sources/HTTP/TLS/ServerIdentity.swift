@@ -194,7 +194,7 @@ extension CertificateFile {
         }
     }
 
-    fileprivate func withText<Result>(_ body: (copenssl_text) -> Result) -> Result {
+    func withText<Result>(_ body: (copenssl_text) -> Result) -> Result {
         text.withUnsafeBytes { body(copenssl_text(bytes: $0.baseAddress, count: $0.count)) }
     }
 }

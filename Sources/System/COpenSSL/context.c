@@ -300,9 +300,7 @@ int copenssl_show(SSL *connection, copenssl_context source) {
                                        libssl.SSL_CTX_get0_privatekey(source.pointer), chain, 1);
 }
 
-void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *), void *list) {
-    const X509 *certificate = libssl.SSL_CTX_get0_certificate(context.pointer);
-    if (certificate == NULL) return;
+static void list_hosts(const X509 *certificate, void (*take)(copenssl_text, void *), void *list) {
     void *names = libcrypto.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     for (int i = 0; i < libcrypto.OPENSSL_sk_num(names); i++) {
         const GENERAL_NAME *name = libcrypto.OPENSSL_sk_value(names, i);
@@ -311,4 +309,23 @@ void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *
         take((copenssl_text){.bytes = text->data, .count = (size_t)text->length}, list);
     }
     libcrypto.GENERAL_NAMES_free(names);
+}
+
+void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *), void *list) {
+    const X509 *certificate = libssl.SSL_CTX_get0_certificate(context.pointer);
+    if (certificate != NULL) list_hosts(certificate, take, list);
+}
+
+int copenssl_hosts_in(copenssl_text text, void (*take)(copenssl_text, void *), void *list) {
+    BIO *texts = reader(text);
+    if (texts == NULL) return 0;
+    int count = 0;
+    for (X509 *next; (next = next_certificate(texts)) != NULL; count++) {
+        list_hosts(next, take, list);
+        libcrypto.X509_free(next);
+    }
+    if (!has_ended()) count = -1;
+    libcrypto.ERR_clear_error();
+    libcrypto.BIO_free(texts);
+    return count;
 }

@@ -89,7 +89,7 @@ package final class PublicRoute: Sendable {
         case .ambiguous: return answer(request, front, .bare(.badRequest), error: "bad-request")
         case .service(let service):
             if let redirect, !front.isSecure, !isChallenge, let host = found?.host,
-                rules.settings.certificates.cover(host) || rules.settings.mayLackCertificates
+                rules.settings.requiresTLS(host)
             {
                 return answer(request, front, redirect.response(to: request, at: host), error: nil)
             }

@@ -20,8 +20,8 @@ package struct PublicSettings: Sendable {
     package var listeners: [Listener] = []
     package var publications: [Publication] = []
     package var certificates: HostCertificates = HostCertificates()
-    /// Whether a file was unusable, so that a host without a certificate may be meant to have one.
-    package var mayLackCertificates: Bool = false
+    /// Hosts, also like `*.example.com`, whose certificate may be among the unusable files.
+    package var hostsAwaitingCertificate: Set<String> = []
     /// Chooses among `certificates`; `nil` if no listener speaks TLS.
     package var identity: ServerIdentity?
     /// The directory below which an ACME client writes its challenges.
@@ -43,6 +43,20 @@ package struct PublicSettings: Sendable {
     package var bufferBytes: Int = 4 << 30
 
     package init() {}
+
+    /// Whether plain HTTP is redirected for `host`, which is in lower case.
+    package func requiresTLS(_ host: String) -> Bool {
+        certificates.cover(host) || hostsAwaitingCertificate.contains(host)
+            || !hostsAwaitingCertificate.isEmpty
+                && publishedName(of: host).map(hostsAwaitingCertificate.contains) == true
+    }
+
+    /// The host or the wildcard under which `host` is published.
+    package func publishedName(of host: String) -> String? {
+        [host, Publication.wildcard(of: host)].first { name in
+            publications.contains { $0.host == name }
+        }
+    }
 
     /// Wider than the API's limits: visitors have large cookies and bad connections.
     package var limits: GatewayLimits {

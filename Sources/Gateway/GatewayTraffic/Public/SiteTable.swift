@@ -23,6 +23,9 @@ package struct Publication: Equatable, Sendable {
         guard Self.isHost(host) else { return nil }
     }
 
+    /// The wildcard that stands for `host`: `*.example.com` for `www.example.com`.
+    package static func wildcard(of host: String) -> String { "*" + host.drop { $0 != "." } }
+
     /// Whether all servers read the path in the same way.
     package static func isPlain(_ path: String) -> Bool {
         ProxySettings.isPrefix(path) && LoosePath(path) != nil

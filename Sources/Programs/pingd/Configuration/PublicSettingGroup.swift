@@ -27,8 +27,8 @@ enum PublicSettingGroup: SettingGroup {
             .reloadable
             .help(
                 "A PEM file with a certificate and its key, a directory with fullchain.pem and "
-                    + "privkey.pem, or a directory of those; repeatable. HTTP is redirected to "
-                    + "HTTPS for the hosts that they name."
+                    + "privkey.pem, a site's directory of Caddy or acme.sh, or a directory of "
+                    + "those; repeatable. HTTP is redirected to HTTPS for the hosts that they name."
             ),
         Setting(
             "public-acme-webroot",
@@ -182,8 +182,6 @@ extension HTTPAddress {
 
 extension Configuration {
     var publicFiles: [ServerFiles] { publicCertificates.compactMap(\.files) }
-    /// Why entries of a directory of certificates were skipped, a sentence each.
-    var certificateProblems: [String] { publicCertificates.compactMap(\.problem) }
 
     /// The published hosts that no certificate names.
     var hostsWithoutCertificate: [String] {
@@ -202,7 +200,6 @@ extension Configuration {
             .init($0.address.listen, isSecure: $0.isSecure)
         }
         guard publicListeners.contains(where: \.isSecure) else { return }
-        published.mayLackCertificates = publicFiles.count < publicCertificates.count
         do throws(CertificateError) {
             // An expired certificate must not prevent the start, because its renewal needs port 80.
             published.certificates = HostCertificates(
@@ -214,16 +211,7 @@ extension Configuration {
         } catch {
             throw failure(of: "public-cert", error.description, ofTarget: true)
         }
-    }
-
-    /// Lets the former certificates serve on in place of files that have become unusable.
-    mutating func keepCertificates(of former: Configuration) throws(StartFailure) {
-        guard published.mayLackCertificates else { return }
-        for (index, entry) in publicCertificates.enumerated() where entry.files == nil {
-            publicCertificates[index].files =
-                former.publicCertificates.first { $0.path == entry.path }?.files
-        }
-        try preparePublic()
+        published.hostsAwaitingCertificate = hostsOfUnusableCertificates
     }
 
     private func checkPublicListeners() throws(StartFailure) {

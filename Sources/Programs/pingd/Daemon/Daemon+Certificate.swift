@@ -19,6 +19,18 @@ extension Daemon {
                 metadata: ["reason": "\(problem)"]
             )
         }
+        if case let hosts = configuration.published.hostsAwaitingCertificate, !hosts.isEmpty {
+            logger.warning(
+                "hosts are redirected to HTTPS, though their certificate is unusable",
+                metadata: ["hosts": "\(Self.names(hosts.sorted()))"]
+            )
+        }
+        if case let paths = configuration.strayCertificateFiles, !paths.isEmpty {
+            logger.info(
+                "files of --public-cert are no site's certificate, and are skipped",
+                metadata: ["files": "\(Self.names(paths))"]
+            )
+        }
         return configuration.certificateProblems.isEmpty
     }
 

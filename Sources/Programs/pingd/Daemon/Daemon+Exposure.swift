@@ -73,7 +73,7 @@ extension Daemon {
         )
     }
 
-    private static func names(_ all: [String]) -> String {
+    static func names(_ all: [String]) -> String {
         let more: Int = all.count - listedNames
         return all.prefix(listedNames).joined(separator: ",")
             + (more > 0 ? " and \(more) more" : "")

@@ -48,7 +48,7 @@ extension Daemon {
         var next: Configuration
         do {
             next = try reading.result.get()
-            try next.keepCertificates(of: current)
+            try next.keepCertificates(of: current, running: gateway.published)
             try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
             let forwards: Forwarder.Plan = try next.prepareForwards(at: gateway)

@@ -109,6 +109,8 @@ const char *_Nullable copenssl_wanted_host(struct ssl_st *connection);
 int copenssl_show(struct ssl_st *connection, copenssl_context source);
 /// Calls `take` with each DNS name of a server's certificate.
 void copenssl_hosts(copenssl_context context, void (*take)(copenssl_text, void *), void *list);
+/// Does the same for all certificates in a text. Returns their number, or -1 if one is damaged.
+int copenssl_hosts_in(copenssl_text text, void (*take)(copenssl_text, void *), void *list);
 
 /// Tells when a certificate that a server shows is valid, in seconds since 1970. The server's own
 /// has the index 0, and its intermediate ones follow. Returns 0 behind the last.
