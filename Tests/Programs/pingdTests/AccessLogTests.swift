@@ -62,6 +62,27 @@ import Testing
         #expect(line?.contains(#""scheme":"tcp","service":"db","member":"n""#) == true)
     }
 
+    @Test func `SIGUSR1 opens the log again, and signals that other servers survive do nothing`()
+        throws
+    {
+        let path: String = Temporary.path()
+        let node = try start("--access-log", path)
+        #expect(try lines(of: path, after: "first", node) == 1)
+        try FileManager.default.moveItem(atPath: path, toPath: Temporary.path())
+        node.program.send(signal: SIGUSR1)
+        _ = try #require(node.program.errors.wait(for: "was opened again"))
+        let signals: [Int32: String] = [
+            SIGUSR2: "SIGUSR2", SIGQUIT: "SIGQUIT", SIGALRM: "SIGALRM", SIGIO: "SIGIO",
+            SIGTTOU: "SIGTTOU", SIGTTIN: "SIGTTIN", SIGXCPU: "SIGXCPU", 40: "40",
+        ]
+        for (signal, name) in signals {
+            node.program.send(signal: signal)
+            _ = try #require(node.program.errors.wait(for: "signal=" + name))
+        }
+        #expect(try lines(of: path, after: "second", node) == 1)
+        try node.stop()
+    }
+
     @Test func `the log follows a truncation, a deletion, a rotation and a new path`() throws {
         let (path, old, other) = (Temporary.path(), Temporary.path(), Temporary.path())
         let settings = try TemporaryFile("access-log: \(path)")

@@ -2,6 +2,7 @@
 
 import CWatchdog
 import Glibc
+import Synchronization
 
 /// The command of `pingctl run`: a process group that writes to pingctl's own output.
 ///
@@ -10,6 +11,8 @@ import Glibc
 final class ServerProcess {
     /// How often `stop` looks at the group; only children of this process cause SIGCHLD.
     private static let stopPollMicroseconds: UInt32 = 10_000
+    /// The process that gets forwarded signals; 0 once it has ended.
+    private static let recipient = Atomic<pid_t>(0)
 
     private let identifier: pid_t
     private var ending: ChildProcess.Ending?
@@ -27,11 +30,35 @@ final class ServerProcess {
         identifier = try ChildProcess.spawn(words, variables, input, STDOUT_FILENO, STDERR_FILENO)
     }
 
+    /// Passes SIGUSR1 and SIGUSR2 on to the command, with which servers open their logs again.
+    ///
+    /// By default they would end pingctl, and with it the command, without a drain.
+    func forwardUserSignals() {
+        Self.recipient.store(identifier, ordering: .sequentiallyConsistent)
+        var action = sigaction()
+        action.sa_flags = SA_RESTART
+        action.__sigaction_handler.sa_handler = { signal in
+            let before: Int32 = errno
+            let process: pid_t = ServerProcess.recipient.load(ordering: .sequentiallyConsistent)
+            if process > 0 { kill(process, signal) }
+            errno = before
+        }
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        for signal in [SIGUSR1, SIGUSR2] {
+            sigaction(signal, &action, nil)
+            sigaddset(&signals, signal)
+        }
+        pthread_sigmask(SIG_UNBLOCK, &signals, nil)
+    }
+
     /// Reaps the processes that have ended, and returns whether the command is among them.
     func hasEnded() -> Bool {
         var status: Int32 = 0
         while case let process = waitpid(-1, &status, WNOHANG), process > 0 {
-            if process == identifier { ending = ChildProcess.Ending(status: status) }
+            guard process == identifier else { continue }
+            Self.recipient.store(0, ordering: .sequentiallyConsistent)
+            ending = ChildProcess.Ending(status: status)
         }
         return ending != nil
     }

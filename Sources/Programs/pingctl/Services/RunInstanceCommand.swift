@@ -147,6 +147,7 @@ struct RunInstanceCommand: GatewayCommand {
             session.console.complain(CommandRun.sentence(of: error, command[0]))
             return .usage
         }
+        server.forwardUserSignals()
         let manager: NotificationSocket? = NotificationSocket(session.environment)
         let reason: StopReason = supervise(server, &registration, node.pool) {
             manager?.notify(["READY=1"])

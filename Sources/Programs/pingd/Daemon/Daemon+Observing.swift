@@ -66,7 +66,8 @@ extension Daemon {
             case .settingsRead(let reading):
                 let isReloaded: Bool = await reload(&current, reading, observer, gateway)
                 finishReload(&reloads, isReloaded: isReloaded, status: status(of: observer))
-            case .left, .joinEnded: break
+            case .ignored(let signal): log(ignored: signal)
+            case .left, .joinEnded, .reopenLog: break
             }
         }
     }

@@ -238,6 +238,8 @@ struct Daemon: Sendable {
             case .left:
                 logger.info("leaving", metadata: ["asked-by": "HTTP"])
                 return .done
+            case .reopenLog: accessLog.reopenSoon()
+            case .ignored(let signal): log(ignored: signal)
             case .reload(let request):
                 supervisor.reloading()
                 if reloads.add(request) { readSettings() }
@@ -252,6 +254,16 @@ struct Daemon: Sendable {
             }
         }
         return .done
+    }
+
+    func log(ignored signal: Int32) {
+        logger.notice(
+            "a signal was ignored",
+            metadata: [
+                "signal": "\(ProcessSignals.name(signal))",
+                "advice": "SIGTERM stops the node, and SIGHUP reloads",
+            ]
+        )
     }
 
     private func logFailures(of report: JoinReport) {
@@ -315,6 +327,10 @@ enum DaemonEvent: Sendable {
     case left
     /// SIGHUP, with the request of a sender that waits for the result.
     case reload(ReloadRequest?)
+    /// SIGUSR1, after which other servers open their logs again too.
+    case reopenLog
+    /// A signal that means nothing to pingd.
+    case ignored(signal: Int32)
     /// The files were read again after SIGHUP.
     case settingsRead(SettingsReading)
     /// `--join-once` has tried every address.

@@ -20,6 +20,7 @@ final class AccessLogWriter: Sendable {
         /// The lost lines that warnings have named.
         var reported: Int = 0
         var isWarningDue: Bool = false
+        var isReopenDue: Bool = false
         var nextWarning: ContinuousClock.Instant = .now
         /// Why a write has failed since the last warning.
         var errno: Int32?
@@ -48,6 +49,25 @@ final class AccessLogWriter: Sendable {
     func reopen() {
         guard let next = try? AccessLogFile.open(file?.path) else { return }
         state.withLock { if $0.file?.path == next.path { $0.file = next } }
+    }
+
+    /// Opens the present path again on the writer's thread, and logs the result.
+    func reopenSoon() {
+        guard !state.withLock({ exchange(&$0.isReopenDue, with: true) }) else { return }
+        queue.async { [self] in
+            state.withLock { $0.isReopenDue = false }
+            guard let path = file?.path, let logger = state.withLock({ $0.logger }) else { return }
+            do throws(StartFailure) {
+                let next: AccessLogFile? = try AccessLogFile.open(path)
+                state.withLock { if $0.file?.path == path { $0.file = next } }
+                logger.info("the access log was opened again", metadata: ["file": "\(path)"])
+            } catch {
+                logger.warning(
+                    "the access log was not opened again",
+                    metadata: ["reason": "\(error.sentence)"]
+                )
+            }
+        }
     }
 
     /// Writes the waiting lines, and gives up after `limit`.

@@ -3,12 +3,25 @@
 import Glibc
 import Synchronization
 
-/// SIGTERM, SIGINT and SIGHUP, which one thread waits for.
+/// The signals that one thread waits for.
 enum ProcessSignals {
+    /// Signals that end or stop a process by default, but that other servers survive.
+    ///
+    /// nginx, haproxy and gunicorn take some as commands, and programs in Go ignore the rest. So
+    /// scripts that were written for those send them.
+    static let harmless: [Int32: String] = [
+        SIGUSR2: "SIGUSR2", SIGQUIT: "SIGQUIT", SIGALRM: "SIGALRM", SIGVTALRM: "SIGVTALRM",
+        SIGPROF: "SIGPROF", SIGIO: "SIGIO", SIGPWR: "SIGPWR", SIGXCPU: "SIGXCPU",
+        SIGSYS: "SIGSYS", SIGTTIN: "SIGTTIN", SIGTTOU: "SIGTTOU",
+    ]
+
     private static var steering: sigset_t {
         var signals = sigset_t()
         sigemptyset(&signals)
-        for signal in [SIGTERM, SIGINT, SIGHUP] { sigaddset(&signals, signal) }
+        let realTime: [Int32] = Array(__libc_current_sigrtmin()...__libc_current_sigrtmax())
+        for signal in [SIGTERM, SIGINT, SIGHUP, SIGUSR1] + Array(harmless.keys) + realTime {
+            sigaddset(&signals, signal)
+        }
         return signals
     }
 
@@ -43,7 +56,7 @@ enum ProcessSignals {
         case SIGTERM: "SIGTERM"
         case SIGINT: "SIGINT"
         case SIGHUP: "SIGHUP"
-        default: "\(signal)"
+        default: harmless[signal] ?? "\(signal)"
         }
     }
 }
@@ -63,11 +76,15 @@ enum ProgramPhase: Equatable, Sendable {
 
     enum Reaction: Equatable {
         case reload
+        case reopenLog
+        case ignore
         case leave
         case end(exitCode: Int32)
     }
 
     mutating func receive(_ signal: Int32) -> Reaction {
+        guard signal != SIGUSR1 else { return .reopenLog }
+        guard [SIGTERM, SIGINT, SIGHUP].contains(signal) else { return .ignore }
         switch self {
         case .checking: return .end(exitCode: 128 + signal)
         case _ where signal == SIGHUP: return .reload
@@ -97,6 +114,8 @@ final class ProgramEvents: Sendable {
     /// Receives signals on this thread, which must do nothing else: whatever it waited for would
     /// delay a signal.
     func receiveSignals() -> Never {
+        // Each is logged once, so that a timer cannot fill the log.
+        var ignored: Set<Int32> = []
         while true {
             let details = ProcessSignals.next()
             let signal: Int32 = details.si_signo
@@ -104,6 +123,8 @@ final class ProgramEvents: Sendable {
             phase.withLock { phase in
                 switch phase.receive(signal) {
                 case .reload: post(.reload(ReloadRequest(details)))
+                case .reopenLog: post(.reopenLog)
+                case .ignore: if ignored.insert(signal).inserted { post(.ignored(signal: signal)) }
                 case .leave: post(.stop(signal: signal))
                 case .end(let exitCode): _exit(exitCode)
                 }
