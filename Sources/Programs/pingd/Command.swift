@@ -24,7 +24,8 @@ enum Invocation {
             self = command.source.checkConfig ? .check(source) : .run(source)
         } catch {
             guard PingdCommand.exitCode(for: error) != .success else {
-                self = .answer(PingdCommand.fullMessage(for: error))
+                let isShort: Bool = arguments.contains("-h") && !arguments.contains("--help")
+                self = .answer(isShort ? ShortHelp.text : PingdCommand.fullMessage(for: error))
                 return
             }
             throw StartFailure(sentence: Self.sentence(error, arguments), exitStatus: .usage)
@@ -51,6 +52,8 @@ struct PingdCommand: ParsableCommand {
         commandName: "pingd",
         abstract: "Runs a member of a memberlist cluster, with an HTTP API.",
         discussion: """
+            pingd -h shows only the settings that most nodes need.
+
             Every flag is also an environment variable (PINGD_HTTP_HOST for --http-host; lists are \
             separated by commas) and a key of the same name in the YAML file of --config. Flags \
             override variables, variables override the file. An empty variable is ignored, unless \
@@ -61,7 +64,8 @@ struct PingdCommand: ParsableCommand {
             standard output. SIGTERM or SIGINT leaves the cluster and stops; a second one stops at \
             once. SIGHUP reloads the file: log level, keys, tags, services, and the HTTP API's \
             certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
-            nothing changes. Open requests that the new settings refuse end.
+            nothing changes. Open requests that the new settings refuse end. SIGUSR1 opens the \
+            access log again. SIGUSR2, SIGQUIT and the like are ignored.
 
             Under systemd, pingd supports Type=notify, the watchdog and socket activation.
 

@@ -27,6 +27,19 @@ import Testing
         }
     }
 
+    @Test func `the short help fits one screen, and agrees with the long one`() throws {
+        let short = try TestProgram("pingd").run(["-h"])
+        let lines = short.output.components(separatedBy: "\n")
+        #expect(short.status == 0 && lines.count <= 24 && lines.allSatisfy { $0.count < 80 })
+        #expect(short.output.contains("pingd --help"))
+        let long = try TestProgram("pingd").run(["--help"], environment: ["COLUMNS": "1000"]).output
+        let flags = short.output.matches(of: #/\n  --[a-z-]+ <.*?>/#).map(\.output)
+        #expect(flags.count == 12)
+        for part in flags + short.output.matches(of: #/[0-9.]+:[0-9]+\)/#).map(\.output) {
+            #expect(long.contains(part), "\(part)")
+        }
+    }
+
     @Test func `the version is the whole answer`() throws {
         let outcome = try TestProgram("pingd").run(["--version"])
         #expect(outcome == .init(status: 0, output: ProgramVersion.text + "\n", errors: ""))
