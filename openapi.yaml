@@ -2949,12 +2949,18 @@ paths:
           example: 30s
         - name: endStreams
           in: query
-          description: When WebSockets and event streams are ended. The default is `15s`.
+          description: When WebSockets and event streams to a GET are ended. The default is `15s`.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
         - name: crashed
           in: query
           description: Whether the application has crashed; the node then reports `instance-expired`.
+          schema: { type: boolean }
+        - name: stopping
+          in: query
+          description: >-
+            Whether the application is about to be stopped although requests are open. A response
+            that has neither a length nor chunks then ends as an error, because it may be cut.
           schema: { type: boolean }
       responses:
         '200': { $ref: '#/components/responses/InstanceDetails' }
@@ -2991,8 +2997,8 @@ paths:
         - name: endStreams
           in: query
           description: >-
-            When WebSockets, event streams and forwarded TCP connections are ended. By default the
-            connections end at `timeout`, and the others go on.
+            When WebSockets, event streams to a GET and forwarded TCP connections are ended. By
+            default the connections end at `timeout`, and the others go on.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
       responses:

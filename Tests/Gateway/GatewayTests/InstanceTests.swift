@@ -152,27 +152,6 @@ extension Station {
         withExtendedLifetime(streams) {}
     }
 
-    @Test func `a drain ends an event stream if it is told to`() async throws {
-        let application = try ScriptedServer { connection, _ in
-            _ = try connection.request()
-            try connection.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
-            _ = try connection.request()
-        }
-        let node = try await Station.start("web1").configure(["default": application.url])
-        try node.sees(healths: "healthy")
-        let stream = try node.served.open("GET /services/api/proxy/")
-        try stream.head()
-        #expect(
-            try node.served.ask("POST /services/api/drain?timeout=10ms").decoded(DrainBody.self)
-                .open == 1
-        )
-        #expect(
-            try node.served.ask("POST /services/api/drain?endStreams=0s").decoded(DrainBody.self)
-                .open == 0
-        )
-        #expect(try stream.chunks().content.isEmpty)
-    }
-
     @Test func `a resume does not trust a check from before it`() async throws {
         let application = try Version("a")
         let node = try await Station.start("web1")

@@ -15,13 +15,17 @@ import Testing
             var lines: [String] = []
             var forgotten = 0
             var heartbeats = 0
+            var hasEnd: Bool = false
         }
 
         let state = Mutex(State())
         let topic = Topic()
 
         func stream(from place: UInt64) -> ResponseStream {
-            ResponseStream(on: topic, from: place) { place, content, occasion in
+            ResponseStream(on: topic, from: place, hasEnd: state.withLock { $0.hasEnd }) {
+                place,
+                content,
+                occasion in
                 self.state.withLock { $0.next(&place, &content, occasion) }
             }
         }
@@ -197,6 +201,19 @@ import Testing
             let reader = Task.detached { try client.restUntilClose() }
             await server.shutdown(grace: .seconds(3_600))
             #expect(try await reader.value.hasSuffix("\r\n2\r\na\n\r\n0\r\n\r\n"))
+        }
+    }
+
+    @Test func `a shutdown makes up no end for a stream that has one of its own`() async throws {
+        try await withTape { server, tape in
+            tape.state.withLock { $0.hasEnd = true }
+            tape.tell(["a"])
+            let client = try TestConnection(server.boundAddress)
+            try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
+            try client.head()
+            _ = try client.chunk()
+            await server.shutdown(grace: .milliseconds(10))
+            #expect(try client.restUntilClose() == "")
         }
     }
 }

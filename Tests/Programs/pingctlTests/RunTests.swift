@@ -13,6 +13,9 @@ import Testing
         import http.server, os, sys
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
+                if self.path == "/endless":
+                    self.wfile.write(b"HTTP/1.0 200 OK\\r\\n\\r\\n")
+                    input()
                 if self.path == "/held":
                     print("holding", flush=True)
                     input()
@@ -69,6 +72,31 @@ import Testing
         let node = try NodeProcess("node", Self.allowing)
         let run = try start("export BIND=0.0.0.0; " + script("v1"), at: node.url)
         #expect(run.errors.wait(for: "listens on all addresses") != nil)
+    }
+
+    @Test func `a response that ends with the stopped command does not look complete`() throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let run = try deploy("v1", ["--drain-timeout", "10ms"], at: node)
+        try wait(for: "v1", at: node)
+        let client = try TestConnection(
+            node.httpAddress,
+            request: "GET /services/api/proxy/endless"
+        )
+        #expect(try client.head().contains("chunked"))
+        run.send(signal: SIGTERM)
+        #expect(try client.restUntilClose() == "")
+    }
+
+    @Test func `the command gets SIGUSR1, and pingctl goes on`() throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let run = try start(
+            "trap 'echo reopened' USR1; " + script("v1") + " & wait; wait",
+            at: node.url
+        )
+        _ = try #require(run.errors.wait(for: "is healthy at"))
+        run.send(signal: SIGUSR1)
+        #expect(run.output.wait(for: "reopened") != nil)
+        try wait(for: "v1", at: node)
     }
 
     @Test func `a command that crashes is a finding until it runs again`() throws {

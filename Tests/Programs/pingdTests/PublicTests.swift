@@ -146,6 +146,23 @@ import Testing
         #expect(try visit("/", at: "b.test").status == 301)
     }
 
+    @Test func `a client of HTTP 1.0 gets a reset if the node is killed`() throws {
+        let server = try ScriptedServer { connection, _ in
+            let isEndless: Bool = try connection.request().hasPrefix("GET /endless")
+            try connection.send("HTTP/1.1 200 OK\r\n\r\npart")
+            if isEndless { _ = try connection.receive() }
+        }
+        let node = try gateway(["--service", "web=\(server.url)", "--publish", "shop.test=web"])
+        let (whole, cut) = (try TestConnection(address), try TestConnection(address))
+        try whole.send("GET / HTTP/1.0\r\nHost: shop.test\r\n\r\n")
+        #expect(try whole.restUntilClose().hasSuffix("part"))
+        try cut.send("GET /endless HTTP/1.0\r\nHost: shop.test\r\n\r\n")
+        _ = try cut.head()
+        node.program.send(signal: SIGKILL)
+        let failure = #expect(throws: TestSocket.Failure.self) { try cut.skipUntilClose() }
+        #expect(failure?.code == ECONNRESET)
+    }
+
     @Test func `a reload changes the list and the limit, and a wrong one changes nothing`() throws {
         let file = try TemporaryFile("publish:\n  shop.test: web\n  old.test: web")
         let node = try gateway(

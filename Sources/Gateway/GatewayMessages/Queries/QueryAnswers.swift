@@ -110,7 +110,7 @@ final class StreamedAnswers: QueryAnswers {
         let reader = Reader(self)
         responder.begin(
             head,
-            ResponseStream(on: topic, from: 0) { _, content, occasion in
+            ResponseStream(on: topic, from: 0, hasEnd: true) { _, content, occasion in
                 guard case .room(let bytes) = occasion else { return .wait }
                 return reader.answers.take(bytes, into: &content)
             }

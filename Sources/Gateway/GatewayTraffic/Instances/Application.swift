@@ -33,6 +33,7 @@ final class Application: Sendable {
     private let connectionLimit: Int
     private let report: @Sendable (Application, Event) -> Void
     private let state: Mutex<State> = Mutex(State())
+    private let stopping = Atomic<Bool>(false)
 
     init(
         _ definition: InstanceDefinition,
@@ -53,6 +54,11 @@ final class Application: Sendable {
             $0.open > 0 && MonotonicClock.now - $0.lastResponse < backend.settings.timeout
         }
     }
+
+    /// Whether the owner of the program stops it, without waiting for the open requests.
+    var isStopping: Bool { stopping.load(ordering: .acquiring) }
+
+    func noteStopping() { stopping.store(true, ordering: .releasing) }
 
     /// Notes a response, to a request or to a check.
     func responded() { state.withLock { $0.lastResponse = MonotonicClock.now } }

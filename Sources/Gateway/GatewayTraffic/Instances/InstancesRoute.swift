@@ -56,7 +56,8 @@ package struct InstancesRoute: Sendable {
     }
 
     private func remove(_ request: Request) throws(Problem) -> Handling {
-        try request.query.allow("timeout", "endStreams", "crashed")
+        try request.query.allow("timeout", "endStreams", "crashed", "stopping")
+        let isStopping: Bool = try request.query.flag("stopping") == true
         let hasCrashed: Bool = try request.query.flag("crashed") == true
         let timeout: Duration = try .timeout(request.query.single("timeout") ?? "30s")
         let streamTime: Duration =
@@ -67,6 +68,9 @@ package struct InstancesRoute: Sendable {
         try services.change { table, _ throws(Problem) in
             guard table[name]?.isRegistered != false else { throw .instanceOfSettings(name) }
             if hasCrashed { table.noteLoss(of: name, at: MonotonicClock.now) }
+            if isStopping {
+                for application in table[name]?.applications ?? [] { application.noteStopping() }
+            }
             table.remove(name, streamsEnd: MonotonicClock.now + streamTime)
         }
         return .task(.instances(after: timeout)) {

@@ -73,6 +73,7 @@ struct IngressState {
     var isMemberDone: Bool = false
     /// Whether the connection carries another protocol.
     var isUpgraded = false
+    var isWebSocket: Bool = false
     /// Whether the response is complete or has failed; later events are ignored.
     var isOver = false
 
@@ -116,7 +117,7 @@ struct IngressState {
             consume()
         case .overdue where isUpgraded:
             isOver = true
-            toClient.append(.end(trailers: HeaderFields()))
+            toClient.append(isWebSocket ? .end(trailers: HeaderFields()) : .fail)
             toMember.append(.cancel(.deadline))
         case .overdue:
             let isOwed: Bool = !hasRequestEnded && wanted > 0
@@ -235,6 +236,7 @@ struct IngressState {
             return toClient.append(.begin(response, length: head.length))
         }
         isUpgraded = true
+        isWebSocket = head.fields.upgradesToWebSocket
         toClient.append(.upgrade(response, idle: Self.idleUpgrade))
         requestContent()
     }

@@ -43,7 +43,8 @@ final class ProxyEgress: Sendable {
         guard let (request, client) = request else { return }
         let upstream = client.request(request) { events in
             for event in events { self.report(event) }
-            self.change { $0.receive(events) }
+            let isStopping: Bool = self.open?.application.isStopping == true
+            self.change { $0.receive(events, isStopping: isStopping) }
         }
         state.withLock { state in
             state.upstream = upstream
@@ -57,17 +58,14 @@ final class ProxyEgress: Sendable {
         case .failed(let error): open?.failed(error)
         case .head(let status, let fields, let length):
             open?.responded()
-            guard status == .switchingProtocols || Self.isEventStream(fields, length) else {
-                return
-            }
-            state.withLock { $0.place }?.becomeEndless()
-            open?.streams { [weak self] in self?.change { $0.endStream() } }
+            let isEvents: Bool = (length == nil || length == .chunked) && fields.declaresEventStream
+            guard status == .switchingProtocols || isEvents else { return }
+            let (place, client) = state.withLock { ($0.place, $0.client) }
+            place?.becomeEndless()
+            guard let ending = StreamEnding(status, fields, to: client) else { return }
+            open?.streams { [weak self] in self?.change { $0.endStream(ending) } }
         default: break
         }
-    }
-
-    private static func isEventStream(_ fields: HeaderFields, _ length: BodyLength?) -> Bool {
-        (length == nil || length == .chunked) && fields.declaresEventStream
     }
 }
 
@@ -93,6 +91,7 @@ private struct State {
     var isHead = false
     /// The fields of the head, if trailers may follow.
     var headFields = HeaderFields()
+    var client: StreamEnding.Client = .other
     /// Whether the upstream knows the end of the request already, because there is no content.
     var isWhole = false
     /// The address of the application for the client and for itself; `nil` if the other node is an
@@ -108,6 +107,8 @@ private struct State {
     var awaited = 0
     var hasHead = false
     var hasUnfinishedHead: Bool = false
+    /// Whether only the close of the connection marks the end of the content.
+    var endsWithClose: Bool = false
     /// Bytes of content that the upstream has sent.
     var received = 0
     /// Bytes for which the upstream has got new credit.
@@ -176,6 +177,7 @@ private struct State {
         switch event {
         case .request(let head):
             isHead = head.method == .head
+            client = StreamEnding.Client(of: head)
             switch backend.admit(head, from: caller) {
             case .success(let admitted):
                 place = backend.streams.admit(.instances(of: service.text))
@@ -213,8 +215,15 @@ private struct State {
 
     // MARK: Events of the upstream
 
-    mutating func receive(_ events: [UpstreamEvent]) {
-        for event in events where !isOver { receive(event) }
+    /// `isStopping` if the application is being stopped, whose close then proves no complete body.
+    mutating func receive(_ events: [UpstreamEvent], isStopping: Bool) {
+        for event in events where !isOver {
+            if isStopping, endsWithClose, case .end = event {
+                receive(UpstreamEvent.failed(.closed))
+            } else {
+                receive(event)
+            }
+        }
         if !isOver { send() }
     }
 
@@ -252,6 +261,7 @@ private struct State {
         _ length: BodyLength?
     ) {
         hasHead = true
+        endsWithClose = length == nil && !fields.upgradesToWebSocket
         var head = RelayedResponse(status, fields: fields.forwardable)
         address?.translateResponse(&head.fields)
         if status == .switchingProtocols, let accepted = fields["Upgrade"] {
@@ -312,11 +322,12 @@ private struct State {
         toUpstream.append(.consume(sent))
     }
 
-    /// Ends a response that has no end of its own, so that its client connects again.
-    mutating func endStream() {
+    /// Ends a response that has no end of its own, for a drain.
+    mutating func endStream(_ ending: StreamEnding) {
         guard !isOver, hasHead else { return }
+        guard ending == .orderly else { return giveUp() }
         toUpstream.append(.cancel)
-        receive([.end(trailers: HeaderFields())])
+        receive([.end(trailers: HeaderFields())], isStopping: false)
         // A client that does not read must not hold up the drain.
         if isOver { toCaller.append(.stop(.cancelled)) } else { giveUp() }
     }

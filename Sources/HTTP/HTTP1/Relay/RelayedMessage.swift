@@ -209,6 +209,9 @@ extension HeaderFields {
 
 /// Other protocols than HTTP (RFC 9110 §7.8).
 extension HeaderFields {
+    /// Whether the protocol is WebSocket, whose close frame tells an end from a break.
+    package var upgradesToWebSocket: Bool { self["Upgrade"]?.lowercased() == "websocket" }
+
     /// The protocols that the sender asks for.
     ///
     /// `nil` unless `Connection` names the field: otherwise an intermediary that knows nothing of

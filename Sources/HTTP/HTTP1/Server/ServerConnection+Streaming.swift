@@ -182,8 +182,11 @@ extension ServerConnection {
     ///
     /// The driver must then reset the connection (RFC 9112 §8).
     package var closeWouldHideLoss: Bool {
-        outgoing.framing == .close && !isUpgraded && (outgoing.isUnfinished || unsentCount > 0)
+        endsWithClose && (outgoing.isUnfinished || unsentCount > 0)
     }
+
+    /// Whether only the close of the connection tells the client that the content is complete.
+    package var endsWithClose: Bool { outgoing.framing == .close && !outgoing.isWebSocket }
 }
 
 /// Connections that go over to another protocol (RFC 9110 §7.8).
@@ -204,6 +207,8 @@ extension ServerConnection {
         bytes.isWanted = true
         reading.append(bytes)
         outgoing = OutgoingStream(keepsAlive: false, framing: .close, isUpgraded: true)
+        outgoing.isUnfinished = true
+        outgoing.isWebSocket = response.fields.upgradesToWebSocket
         enter(.streaming, at: now)
     }
 }
@@ -216,6 +221,7 @@ struct OutgoingStream: Equatable, Sendable {
     var framing = ResponseSerializer.ContentEnd.chunks
     /// Whether the bytes are those of another protocol.
     var isUpgraded = false
+    var isWebSocket: Bool = false
     /// Whether the content has begun, and the driver has not ended it.
     var isUnfinished = false
 }

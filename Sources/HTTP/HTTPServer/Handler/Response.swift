@@ -211,10 +211,18 @@ package struct ResponseStream: Sendable {
 
     /// The topic that wakes the stream.
     package let topic: Topic
+    /// Whether the content becomes complete, so that a server that stops must not make up its end.
+    let hasEnd: Bool
     private let source: Source
     private var place: UInt64
 
-    package init(on topic: Topic, from place: UInt64, _ source: @escaping Source) {
+    package init(
+        on topic: Topic,
+        from place: UInt64,
+        hasEnd: Bool = false,
+        _ source: @escaping Source
+    ) {
+        self.hasEnd = hasEnd
         self.topic = topic
         self.place = place
         self.source = source

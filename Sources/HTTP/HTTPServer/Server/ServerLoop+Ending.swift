@@ -80,7 +80,7 @@ extension Session {
         guard !isClosed, !mayBegin || !connection.isIdle else { return }
         connection.finish(at: now)
         checkParked(last: true)
-        if stream != nil {
+        if stream?.response.hasEnd == false {
             connection.borrow(from: &server.buffers)
             pump(endStream())
         }

@@ -57,6 +57,7 @@ extension Session {
             guard !exchange.hasBegun else { return .wait }
             count(head.status, bytes: 0, exchange.note)
             connection.upgrade(serverResponse(head, exchange.note), at: now)
+            resetIfKilled()
             exchange.upgrade(idle: idle, at: now)
         case .fail:
             return breakOff(exchange)
@@ -75,6 +76,7 @@ extension Session {
         var response = serverResponse(head, exchange.note)
         response.isRelayed = true
         let effect = connection.stream(response, length: length, at: now)
+        resetIfKilled()
         // A response without content is complete.
         if !connection.isStreaming { self.exchange = nil }
         return effect

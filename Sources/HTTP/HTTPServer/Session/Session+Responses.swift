@@ -192,6 +192,7 @@ extension Session {
         count(head.status, bytes: head.body.count, note)
         let effect = connection.stream(serverResponse(head, note), at: now)
         guard connection.isStreaming else { return effect }
+        if stream.hasEnd { resetIfKilled() }
         self.stream = ActiveStream(stream, to: note.request)
         server.wait(self, on: stream.topic, isStream: true)
         return effect

@@ -93,10 +93,13 @@ class Session: ReadinessHandler, DeadlineHandler {
 
     // MARK: The end
 
+    /// Has the system reset the connection if the process is killed during the response.
+    func resetIfKilled() { if connection.closeWouldHideLoss { socket.resetAtClose() } }
+
     func close() {
         guard !isClosed else { return }
         isClosed = true
-        if connection.closeWouldHideLoss { socket.resetAtClose() }
+        if connection.endsWithClose { socket.resetAtClose(connection.closeWouldHideLoss) }
         takeBack(isReset: true)
         count(connection.endTurn(&server.buffers))
         countDeparture(pending?.note)

@@ -161,7 +161,7 @@ struct RemoveInstanceCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "End WebSockets and other streams after this time. (default: 15s)",
+            "End WebSockets and event streams after this time. (default: 15s)",
             valueName: "duration"
         ),
         transform: DurationText.positive

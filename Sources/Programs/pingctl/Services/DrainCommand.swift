@@ -39,7 +39,7 @@ struct DrainCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "End WebSockets and other streams after this time. (default: never)",
+            "End WebSockets and event streams after this time. (default: never)",
             valueName: "duration"
         ),
         transform: DurationText.positive

@@ -31,7 +31,7 @@ struct InstanceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "In a drain, end WebSockets and other streams after this time. (default: 15s)",
+            "In a drain, end WebSockets and event streams after this time. (default: 15s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -154,11 +154,12 @@ extension GatewayClient {
         _ name: InstanceArgument,
         wait: Duration,
         endStreams: Duration?,
-        hasCrashed: Bool = false
+        hasCrashed: Bool = false,
+        isStopping: Bool = false
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
         let query: QueryText = QueryText([
             "timeout": wait.text, "endStreams": endStreams?.text,
-            "crashed": hasCrashed ? "true" : nil,
+            "crashed": hasCrashed ? "true" : nil, "stopping": isStopping ? "true" : nil,
         ])
         return try askRecent(
             name.path + query.text,

@@ -92,6 +92,13 @@ struct RunRegistration {
                     hasCrashed: afterCrash && hasServed
                 )
                 guard answer.body.open > 0 else { return }
+                // A node of 0.4.0 refuses this, and the command must be stopped all the same.
+                _ = try? node.remove(
+                    name,
+                    wait: .milliseconds(1),
+                    endStreams: options.instance.endStreams,
+                    isStopping: true
+                )
                 return console.complain(DrainCommand.sentence(open: answer.body.open, after: wait))
             } catch {
                 if case .problem(let problem) = error, problem.status == 404 { return }

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+
+/// How a drain ends a response that has no end of its own.
+enum StreamEnding: Equatable, Sendable {
+    /// The client takes no end for a result: it connects again, or misses WebSocket's close frame.
+    case orderly
+    /// The client could take an orderly end for a complete response.
+    case error
+
+    /// What a request says about its client.
+    enum Client: Sendable {
+        /// Asks for events with GET, as `EventSource` does, which connects again after any end.
+        case eventSource
+        /// Can repeat its GET, but is not known to.
+        case reader
+        /// Cannot get the rest of its response with another request, like the client of a POST.
+        case other
+
+        init(of request: RelayedRequest) {
+            let wantsEvents: Bool = request.fields["Accept"]?.lowercased() == "text/event-stream"
+            self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
+        }
+    }
+
+    /// Takes the head of an upgrade or an event stream; `nil` if a drain waits for the response.
+    init?(_ status: HTTPStatus, _ fields: HeaderFields, to client: Client) {
+        if status == .switchingProtocols {
+            self = fields.upgradesToWebSocket ? .orderly : .error
+            return
+        }
+        guard client != .other else { return nil }
+        self = client == .eventSource ? .orderly : .error
+    }
+}
