@@ -138,15 +138,6 @@ enum RequestPurpose: Sendable {
     case hiddenKnock
 }
 
-/// The events of `UpstreamClient.knock`.
-package enum KnockEvent: Equatable, Sendable {
-    case connected
-    case received([UInt8])
-    /// The server has closed or reset the connection, or has said more than a check reads.
-    case closed
-    case failed(UpstreamError)
-}
-
 /// The result of checking an upstream.
 package enum UpstreamCheck: Equatable, Sendable {
     case connected

@@ -30,13 +30,12 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private var isEndOfTurnScheduled = false
     private var hasShutDown = false
     private var isClosed = false
+    private var answer = KnockAnswer()
 
     /// From this size on, content is read into the array that the listener gets.
     private static let leastPiece = 16 * 1024
     /// Most bytes written in one turn, so that other connections get theirs.
     private static let bytesPerTurn = 1024 * 1024
-    /// Bytes of a server after which a knock ends.
-    private static let knockBytes: Int = 4 * 1024
 
     /// Takes a socket that is connecting for `exchange`.
     init(
@@ -84,21 +83,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         exchange.isSent = true
         // A server that hangs would find the connection later, and count a broken handshake.
         socket.resetAtClose()
-        try? watch(.read)
+        try? watch([.read, .onChange])
         exchange.report(.taken(0))
         exchange.deliver()
-    }
-
-    private func readAnswer(to knock: ActiveRequest) {
-        let bytes: [UInt8]?
-        do { bytes = try socket.read(atMost: Self.knockBytes) } catch { bytes = [] }
-        guard let bytes else { return }
-        socket.resetAtClose(false)
-        if !bytes.isEmpty { knock.report(.body(bytes)) }
-        guard !bytes.isEmpty, knock.unconsumed < Self.knockBytes else {
-            return completeCheck(knock)
-        }
-        knock.deliver()
     }
 
     private func completeCheck(_ exchange: ActiveRequest) {
@@ -158,7 +145,14 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             begin(exchange)
             return
         }
-        if let exchange, exchange.purpose == .knock { return readAnswer(to: exchange) }
+        if let exchange, exchange.purpose == .knock {
+            let isOver: Bool = answer.read(
+                socket,
+                for: exchange,
+                hasEnded: hasHungUp || hasShutDown
+            )
+            return isOver ? completeCheck(exchange) : exchange.deliver()
+        }
         if watched?.contains(.read) == true, readiness.contains(.read) || hasHungUp {
             read()
         } else if hasHungUp, watched?.contains(.write) != true {

@@ -64,6 +64,14 @@ package struct StreamSocket: ~Copyable {
         try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_KEEPINTVL, to: 10)
     }
 
+    /// Sends one urgent byte, which a peer that has closed its socket answers with a reset.
+    ///
+    /// A peer that has only ended its sending does not get the byte with its ordinary reads.
+    package borrowing func probe() {
+        var byte: UInt8 = UInt8(ascii: "\n")
+        _ = send(descriptor.number, &byte, 1, Int32(MSG_OOB) | Int32(MSG_NOSIGNAL))
+    }
+
     /// Reads and clears the error of the connection.
     package borrowing func pendingError() -> Errno? { descriptor.pendingError() }
 

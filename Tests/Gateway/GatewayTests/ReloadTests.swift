@@ -118,7 +118,11 @@ import Testing
             if path != "never" { try client.head() }
             try eventually { proxied.served.gateway.core.node?.proxyCounts.requests.value == 1 }
             try await reload(proxied.served) { $0.allowed = [.read] }
-            try client.skipUntilClose()
+            if path == "mirror" {
+                #expect(throws: TestSocket.Failure.self) { try client.skipUntilClose() }
+            } else {
+                try client.skipUntilClose()
+            }
             try await proxied.settled()
         }
     }

@@ -38,6 +38,24 @@ import Testing
         }
     }
 
+    @Test func `a server that closes at once fails, and one that only receives gets no byte`()
+        async throws
+    {
+        let (closes, ends, bytes) = (Counted(), Counted(), Counted())
+        let server = try ScriptedServer { connection, _ in
+            guard closes.value == 0 else { return }
+            connection.endSending()
+            bytes.add(try connection.restUntilClose().count)
+            ends.add(1)
+        }
+        let node = try await node(checking: server)
+        try eventually { ends.value > 5 }
+        try node.sees(healths: "healthy")
+        #expect(bytes.value == 0)
+        closes.add(1)
+        try node.sees(healths: "failing")
+    }
+
     @Test func `a server of SSH is still checked, but accepts no more connections`() async throws {
         let server = try ScriptedServer { connection, _ in
             try connection.send("SSH-2.0-OpenSSH_10.0\r\n")
