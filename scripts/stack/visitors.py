@@ -9,7 +9,7 @@ import socket
 import ssl
 import threading
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from checker import Request
 from hosts import SITE, Host
@@ -33,7 +33,7 @@ class Backend:
 
     def __init__(self, host: Host, entrance: Entrance) -> None:
         self.host, self.entrance = host, entrance
-        self.is_ready, self.is_enabled = False, True
+        self.is_ready = False
         self.idle: list[http.client.HTTPConnection] = []
         self.lock = threading.Lock()
 
@@ -68,7 +68,7 @@ class Backend:
 
     def send(self, request: Request, pause: float) -> None:
         """An order pauses before its body, so that faults meet requests that are open."""
-        connection, entrance = self.take(), self.entrance
+        connection = self.take()
         connection.sock.settimeout(RESPONSE_SECONDS)
         if request.item:
             body = f"item={request.item}".encode()
@@ -114,8 +114,8 @@ class Visitors:
         for number in itertools.count():
             if self.stopped.wait(self.chance.expovariate(REQUESTS_A_SECOND)):
                 return
-            enabled = [backend for backend in self.backends.values() if backend.is_enabled]
-            backend = self.chance.choice([one for one in enabled if one.is_ready] or enabled)
+            backends = list(self.backends.values())
+            backend = self.chance.choice([one for one in backends if one.is_ready] or backends)
             item = f"item{number}" if self.chance.random() < SHARE_OF_ORDERS else ""
             request = Request(backend.host.name, item, time.monotonic())
             self.requests.append(request)

@@ -51,9 +51,10 @@ struct MemberRules: Sendable {
                 "If \(successor) is the same machine, start it with "
                 + "\(ShellWord.option("--name", name)); otherwise remove \(name) with "
                 + "pingctl forget."
-            finding.evidence = outbox.filter { $0.name == name }.map { waiting in
-                let messages = counted(waiting.messages, "durable message", "durable messages")
-                return "This node keeps \(messages) for \(name)."
+            finding.evidence = []
+            if let count = outbox.first(where: { $0.name == name })?.messages {
+                let messages = counted(count, "durable message", "durable messages")
+                finding.summary += " This node keeps \(messages) for \(name)."
             }
             return finding
         }

@@ -23,6 +23,9 @@ package struct TakeoverFacts: Sendable {
         self.inbox = inbox
         self.outbox = outbox
     }
+
+    fileprivate var inboxText: String { counted(inbox, "message", "messages") + " of the inbox" }
+    fileprivate var outboxText: String { counted(outbox, "message", "messages") + " of the outbox" }
 }
 
 /// Reports a clone, a renamed node and a restored journal, with what may be repeated or missing.
@@ -36,8 +39,8 @@ struct TakeoverRules {
         return switch takeover.source {
         case .member(let former, isAlive: true): [clone(of: former, takeover)]
         case .member(let former, isAlive: false): [renamed(from: former, takeover)]
-        case .backup: [restored("\(node) runs on a restored backup.", takeover)]
-        case .copy: [restored("\(node) runs on a copy of its data directory.", takeover)]
+        case .backup: [restored(from: "a backup", takeover)]
+        case .copy: [restored(from: "a copy of its data", takeover)]
         }
     }
 
@@ -46,12 +49,10 @@ struct TakeoverRules {
             .journalOfOtherMember,
             of: node,
             about: former,
-            "\(node) runs on a copy of the data directory of \(former), which is alive too.",
+            "\(node) runs on a copy of the data directory of \(former), which is alive too: both "
+                + "may hand out \(takeover.inboxText), and send \(takeover.outboxText).",
             advice: "Unless \(former) has another directory now, stop \(node) and start it with an "
-                + "empty one; messages that only \(node) has received since are lost then.",
-            evidence: [
-                "Both may hand out \(Self.inbox(takeover)), and send \(Self.outbox(takeover))."
-            ]
+                + "empty one. First let its readers finish what only \(node) has received."
         )
     }
 
@@ -60,30 +61,25 @@ struct TakeoverRules {
             .journalOfOtherMember,
             of: node,
             about: former,
-            "\(node) runs on the data directory of \(former): it was renamed, or is a clone.",
+            "\(node) runs on the data directory of \(former). If it was renamed, it misses the "
+                + "messages for \(former); if it is a clone, it may repeat \(takeover.inboxText) "
+                + "and \(takeover.outboxText).",
             advice: "If it is the same machine, start it with "
                 + "\(ShellWord.option("--name", former)); if it is a clone, with an empty "
-                + "directory.",
-            evidence: [
-                "Messages that wait for \(former) at other members do not reach \(node).",
-                "If \(former) still has its directory, it may repeat \(Self.inbox(takeover)) and "
-                    + "\(Self.outbox(takeover)).",
-            ]
+                + "directory."
         )
     }
 
-    private func restored(_ summary: String, _ takeover: TakeoverFacts) -> FindingBody {
+    private func restored(from source: String, _ takeover: TakeoverFacts) -> FindingBody {
         let time = Timestamp.rfc3339(unixMilliseconds: takeover.written)
         return FindingBody(
             .journalRestored,
             of: node,
-            summary,
-            advice: "If the node ran after \(time), have its senders repeat what they sent since, "
-                + "and look for work that is done twice.",
-            evidence: [
-                "Messages that the node confirmed after \(time) are missing, if there were any.",
-                "Readers may have finished \(Self.inbox(takeover)) before, and get them again.",
-            ] + (stored.isOutdated ? [Self.proof] : [])
+            "\(node) runs on \(source) of \(time): messages that it confirmed later are missing, "
+                + "and readers may repeat \(takeover.inboxText).",
+            advice: "If the node ran after that time, have its senders repeat what they sent "
+                + "since, and look for work that is done twice.",
+            evidence: stored.isOutdated ? [Self.proof] : []
         )
     }
 
@@ -92,22 +88,13 @@ struct TakeoverRules {
         FindingBody(
             .journalRestored,
             of: node,
-            "\(node) runs on an older state of its data directory, such as a snapshot.",
+            "\(node) runs on an older state of its data, such as a snapshot: messages that it "
+                + "confirmed later are missing, and readers may repeat work.",
             advice: "Have its senders repeat what they sent after that state, and look for work "
                 + "that is done twice.",
-            evidence: [
-                Self.proof, "What it confirmed later is missing, and readers may repeat work.",
-            ]
+            evidence: [Self.proof]
         )
     }
 
     private static let proof: String = "A member has had messages of it that its journal lacks."
-
-    private static func inbox(_ takeover: TakeoverFacts) -> String {
-        counted(takeover.inbox, "message", "messages") + " of the inbox"
-    }
-
-    private static func outbox(_ takeover: TakeoverFacts) -> String {
-        counted(takeover.outbox, "message", "messages") + " of the outbox"
-    }
 }

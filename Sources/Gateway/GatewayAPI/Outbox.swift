@@ -34,7 +34,7 @@ package struct OutboxBody: APIBody {
     package var bytes: Int
     /// Sorted by name.
     package var recipients: [Recipient]
-    /// With `to`: the copies that follow their key. `nil` from a node up to 0.4.0.
+    /// With `to`: the copies that follow their key; `nil` from a node up to 0.4.0.
     package var following: Int?
     package var followingBytes: Int?
 

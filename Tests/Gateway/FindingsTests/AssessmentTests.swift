@@ -53,7 +53,7 @@ import Testing
         let findings = Assessment(facts).findings
         #expect(found(facts) == ["wrong-address old", "outbox-blocked front"])
         #expect(findings[0].summary.contains("new has its address"))
-        #expect(findings[0].evidence == ["This node keeps 20 durable messages for old."])
+        #expect(findings[0].summary.hasSuffix("keeps 20 durable messages for old."))
         #expect(findings[1].subject == "forgotten")
     }
 

@@ -24,7 +24,9 @@ struct RequestFilter: Sendable {
         "x-original-url", "x-original-uri", "x-rewrite-url", "x-script-name",
     ]
     /// Variables of CGI (RFC 3875 §4.1) and its successors, which some servers take from a field of
-    /// the same name. gunicorn does so with `SCRIPT_NAME` and `PATH_INFO`.
+    /// the same name.
+    ///
+    /// gunicorn does so with `SCRIPT_NAME` and `PATH_INFO`.
     private static let variables: [StaticString] = [
         "script-name", "script-filename", "path-info", "path-translated", "query-string",
         "request-uri", "raw-uri", "document-uri", "document-root", "request-method",

@@ -6,9 +6,9 @@ import TextForms
 ///
 /// `GatewayMessages/Inbox/ConsumerQueue` performs these operations.
 extension JournalOperation {
-    /// Deletes a consumer and its leases; its dead letters stay. False if there is none.
+    /// Deletes a consumer and its leases; its dead letters stay.
     ///
-    /// Call `review()` afterwards.
+    /// Call `review()` afterwards. False if there is no such consumer.
     ///
     /// - `workerReturn`: within what time after the end of its leases a running worker will ask
     ///   again. That request makes the consumer anew, and it goes on where it was.

@@ -10,7 +10,7 @@ package struct JournalMessage: Equatable, Sendable {
     package var carrier: String
     package var topic: String?
     package var payload: [UInt8]
-    /// Whether the message is owed to no reader. A durable message is never stored as transient.
+    /// Whether the message is owed to no reader; a durable one is never stored as transient.
     package var isTransient: Bool
 
     package init(

@@ -130,12 +130,13 @@ private struct Leasing {
     /// When the lease expires, in the journal's time.
     let ends: Int64
     private var lease = Lease()
-    /// The new leases. They are stored at the end: one of no duration would be found expired again.
+    /// The new leases, stored at the end: one of no duration would be found expired again.
     private var ranges: [LeasedRange] = []
     /// The messages that are leased for the first time.
     private var fetched: [ClosedRange<UInt64>] = []
     /// The messages that have had all their attempts.
     private var exhausted: [ClosedRange<UInt64>] = []
+    private var exhaustedCount: Int = 0
 
     init(index: Int, room: Amount, ends: Int64) {
         (self.index, self.room, self.ends) = (index, room, ends)
@@ -197,7 +198,7 @@ private struct Leasing {
     private mutating func leaseExpired(onlyUrgent: Bool, in journal: inout JournalTransaction)
         throws(StorageFailure)
     {
-        while !isFull, exhausted.reduce(0, { $0 + $1.count }) < Self.deadAtOnce,
+        while !isFull, exhaustedCount < Self.deadAtOnce,
             let range = try onlyUrgent
                 ? journal.firstUrgentLease(of: index, lasting: ends - journal.now)
                 : journal.firstLease(of: index),
@@ -211,6 +212,7 @@ private struct Leasing {
             if isDead {
                 try giveUp(entries, of: range, in: &journal)
                 exhausted.append(numbers)
+                exhaustedCount += numbers.count
             } else {
                 ranges += add(entries, attempt: range.attempt + 1)
             }
