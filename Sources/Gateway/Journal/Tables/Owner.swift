@@ -24,7 +24,7 @@ extension JournalOperation {
 
 /// The messages of a journal that are not finished.
 package struct Holdings: Equatable, Sendable {
-    /// Messages that wait for a reader. One that was read counts for each consumer that needs it.
+    /// Messages that wait for a reader; one that was read counts for each consumer that needs it.
     package var inbox: Int
     package var deadLetters: Int
     package var outbox: Int
