@@ -393,7 +393,7 @@ paths:
           content:
             application/json:
               schema: { $ref: '#/components/schemas/ForgetPreview' }
-              example: { name: node2, outboxes: [{ node: node1, cancelled: 2, kept: 40 }], notKnown: [] }
+              example: { name: node2, listed: true, outboxes: [{ node: node1, cancelled: 2, kept: 40 }], notKnown: [] }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -1458,7 +1458,7 @@ paths:
           content:
             application/json:
               schema: { $ref: '#/components/schemas/ConsumerPreview' }
-              example: { name: mailer, discarded: 2, kept: 40, repeated: 500, inUse: false }
+              example: { name: mailer, discarded: 2, leased: 2, kept: 40, repeated: 500, inUse: false }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -5426,7 +5426,7 @@ components:
         inbox:
           type: integer
           minimum: 0
-          description: Messages that wait for a reader. One that was read counts for each consumer that needs it.
+          description: Messages that wait for a reader.
         deadLetters: { type: integer, minimum: 0 }
         outbox:
           type: integer
@@ -5435,9 +5435,10 @@ components:
 
     ForgetPreview:
       type: object
-      required: [name, outboxes, notKnown]
+      required: [name, listed, outboxes, notKnown]
       properties:
         name: { type: string }
+        listed: { type: boolean, description: Whether this node lists the member. }
         outboxes:
           type: array
           description: The nodes at which durable messages wait for the member, sorted by name.
@@ -5463,13 +5464,17 @@ components:
 
     ConsumerPreview:
       type: object
-      required: [name, discarded, kept, repeated, inUse]
+      required: [name, discarded, leased, kept, repeated, inUse]
       properties:
         name: { type: string }
         discarded:
           type: integer
           minimum: 0
           description: Messages that it has not acknowledged, and that would not be kept for it.
+        leased:
+          type: integer
+          minimum: 0
+          description: Those of them that it has taken; a running worker gets only the others.
         kept:
           type: integer
           minimum: 0

@@ -33,13 +33,16 @@ package struct ForgetPreviewBody: APIBody {
     }
 
     package var name: String
+    /// Whether the node that answers lists the member.
+    package var listed: Bool
     /// Sorted by node.
     package var outboxes: [Outbox]
     /// The nodes that have not told what waits there, sorted by name.
     package var notKnown: [String]
 
-    package init(name: String, outboxes: [Outbox], notKnown: [String]) {
+    package init(name: String, listed: Bool, outboxes: [Outbox], notKnown: [String]) {
         self.name = name
+        self.listed = listed
         self.outboxes = outboxes
         self.notKnown = notKnown
     }
@@ -50,6 +53,8 @@ package struct ConsumerPreviewBody: APIBody {
     package var name: String
     /// Messages that it has not acknowledged, and that the inbox would not keep for it any more.
     package var discarded: Int
+    /// Those of them that it has taken; a running worker gets only the others.
+    package var leased: Int
     /// Durable messages that no reader has fetched; they go on waiting.
     package var kept: Int
     /// Stored messages that it has passed, and that a later consumer of this name would get.
@@ -57,9 +62,10 @@ package struct ConsumerPreviewBody: APIBody {
     /// Whether a worker runs under this name; that worker would repeat nothing.
     package var inUse: Bool
 
-    package init(name: String, discarded: Int, kept: Int, repeated: Int, inUse: Bool) {
+    package init(name: String, discarded: Int, leased: Int, kept: Int, repeated: Int, inUse: Bool) {
         self.name = name
         self.discarded = discarded
+        self.leased = leased
         self.kept = kept
         self.repeated = repeated
         self.inUse = inUse

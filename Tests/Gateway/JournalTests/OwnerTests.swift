@@ -64,6 +64,25 @@ import Testing
         #expect(found?.kind == (isKnown ? .copy : nil) && found?.written ?? written == written)
     }
 
+    @Test func `a message counts once, however many consumers need it`() async throws {
+        try await folder.once { journal async throws in
+            try await journal.lease(3, to: "audit")
+            #expect(try await journal.perform(.holdings()).inbox == 4)
+            _ = try await journal.perform(.acknowledge([1, 2, 3], by: "audit"))
+            #expect(try await journal.perform(.holdings()).inbox == 3)
+        }
+    }
+
+    @Test func `the worker of a deleted consumer goes on where it was, also after a restart`()
+        async throws
+    {
+        _ = try await folder.once {
+            try await $0.perform(.deleteConsumer("jobs", workerReturn: .seconds(60)))
+        }
+        folder.wall += 3_600_000
+        #expect(try await folder.once { try await $0.consume() } == ["b", "c"])
+    }
+
     @Test func `unread messages count once, also those that a consumer has skipped`() async throws {
         try await folder.once { journal async throws in
             _ = try await journal.perform(.deleteConsumer("jobs"))
@@ -73,7 +92,16 @@ import Testing
             try await journal.deliver(["d"])
             #expect(try await journal.perform(.holdings()).inbox == 3)
             let preview = try await journal.perform(.previewDeletion(of: "late"))
-            #expect(preview == ConsumerDeletion(discarded: 0, kept: 1, repeated: 4, isBusy: false))
+            #expect(
+                preview
+                    == ConsumerDeletion(
+                        discarded: 0,
+                        leased: 0,
+                        kept: 1,
+                        repeated: 4,
+                        isBusy: false
+                    )
+            )
         }
     }
 }

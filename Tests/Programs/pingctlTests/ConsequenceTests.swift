@@ -58,6 +58,8 @@ import Testing
 
             """
         for member in [node, other] { #expect(try run("forget old --dry-run", at: member) == said) }
+        #expect(try run("forget old --dry-run -o json").contains(#""cancelled":2,"kept":3"#))
+        try run("forget odl --dry-run", exitingWith: 1)
         let done = try run("forget old", at: other)
         #expect(done.contains(said) && done.contains("durable messages for old: 2,"))
         let new = try NodeProcess("new", worker + [Temporary.path()])
@@ -66,7 +68,9 @@ import Testing
     }
 
     @Test func `leave says what stays on the disk, and a dry run changes nothing`() throws {
-        #expect(try run("leave --dry-run") == "pingctl: no message would be affected\n")
+        #expect(
+            try run("leave --dry-run") == "pingctl: no message of this node would be affected\n"
+        )
         try send(4)
         try run("consume jobs --count 1")
         let said = "only this node's disk has 3 messages for its readers"

@@ -122,7 +122,7 @@ import Testing
     @Test func `who has forgotten a member is told, and who was silent is exit code 2`() throws {
         let server = try CannedServer { [self] _, request in
             if request.contains("/forget/preview ") {
-                return .json(#"{"name":"any","outboxes":[],"notKnown":[]}"#)
+                return .json(#"{"name":"any","listed":true,"outboxes":[],"notKnown":[]}"#)
             }
             if request.hasPrefix("POST /members/web3/forget ") {
                 return .json(#"{"name":"web3","forgotten":["web1","web2"],"silent":["web4"]}"#)

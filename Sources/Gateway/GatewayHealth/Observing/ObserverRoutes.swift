@@ -148,10 +148,10 @@ package struct ObserverRoutes: Sendable {
     private func previewForget(_ request: Request) throws(Problem) -> Response {
         _ = try request.query.timeout(standard: .seconds(5))
         let name = request.parameters["name"] ?? ""
-        guard try roster.complete().member(named: name)?.isPresent != true else {
-            throw .memberAlive(name)
-        }
-        return Response(json: ForgetPreviewBody(name: name, outboxes: [], notKnown: []))
+        let member = try roster.complete().member(named: name)
+        guard member?.isPresent != true else { throw .memberAlive(name) }
+        let body = ForgetPreviewBody(name: name, listed: member != nil, outboxes: [], notKnown: [])
+        return Response(json: body)
     }
 
     /// Removes a former member from this gateway's list; the cluster hears nothing of it.

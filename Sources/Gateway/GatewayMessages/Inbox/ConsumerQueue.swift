@@ -63,12 +63,16 @@ package final class ConsumerQueue: Sendable {
         /// Whether each consumer that has come has waited, as a permanent worker does.
         var hasWaited: [String: Bool] = [:]
         /// When each consumer has last asked for messages or acknowledged some.
-        var lastRequest: [String: Instant] = [:]
+        ///
+        /// `waits`: whether its last request for messages would have waited, as a worker's does.
+        var lastRequest: [String: (at: Instant, waits: Bool)] = [:]
         var stuck: Int = 0
 
-        mutating func noteRequest(of consumer: String) {
+        mutating func noteRequest(of consumer: String, waits: Bool? = nil) {
             guard lastRequest.count < waitingLimit || lastRequest[consumer] != nil else { return }
-            lastRequest[consumer] = MonotonicClock.now
+            lastRequest[consumer] = (
+                MonotonicClock.now, waits ?? lastRequest[consumer]?.waits ?? false
+            )
         }
     }
 
@@ -109,7 +113,7 @@ package final class ConsumerQueue: Sendable {
             if state.hasWaited[wanted.consumer] != true, state.hasWaited.count < Self.waitingLimit {
                 state.hasWaited[wanted.consumer] = wanted.wait > .zero
             }
-            state.noteRequest(of: wanted.consumer)
+            state.noteRequest(of: wanted.consumer, waits: wanted.wait > .zero)
             state.last += 1
             return state.last
         }
@@ -171,12 +175,13 @@ package final class ConsumerQueue: Sendable {
     func hasWorker(_ name: String, isBusy: Bool) async -> Bool {
         let (isThere, last) = state.withLock { state in
             let isWaiting = state.lines[name]?.requests.isEmpty == false
-            return (isWaiting || isBusy && state.hasWaited[name] == true, state.lastRequest[name])
+            let last = state.lastRequest[name]
+            return (isWaiting || isBusy && last?.waits == true, last?.at)
         }
         guard !isThere, let last else { return isThere }
         // A worker between two requests looks like one that has just ended, until it asks again.
         try? await Task.sleep(for: max(.zero, last + Self.workerPause - MonotonicClock.now))
-        return state.withLock { $0.lastRequest[name] != last }
+        return state.withLock { $0.lastRequest[name]?.at != last }
     }
 
     /// Has all waiting requests look for new messages; after a ping only those that want pings,

@@ -55,6 +55,7 @@ package struct ConsumersRoute: Sendable {
         return ConsumerPreviewBody(
             name: name,
             discarded: effect.discarded,
+            leased: effect.leased,
             kept: effect.kept,
             repeated: effect.repeated,
             inUse: await consumers.hasWorker(name, isBusy: effect.isBusy)

@@ -70,7 +70,12 @@ package struct ForgetRoute: Sendable {
                 )
             }
             return Response(
-                json: ForgetPreviewBody(name: name, outboxes: outboxes, notKnown: found.notKnown)
+                json: ForgetPreviewBody(
+                    name: name,
+                    listed: snapshot.member(named: name) != nil,
+                    outboxes: outboxes,
+                    notKnown: found.notKnown
+                )
             )
         }
     }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TextForms
-
 /// Deletes a consumer, and says beforehand what that costs.
 ///
 /// `GatewayMessages/Inbox/ConsumerQueue` performs these operations.
@@ -19,7 +17,7 @@ extension JournalOperation {
             let consumer = journal.state.consumers.remove(at: index)
             if let workerReturn {
                 let busy = try journal.busyTime(of: consumer)
-                journal.addBookmark(for: consumer, lasting: busy + workerReturn)
+                try journal.addBookmark(for: consumer, lasting: busy + workerReturn)
             }
             let id = StoredValue.integer(consumer.id)
             journal.state.backlog.formerConsumersLost += consumer.lost
@@ -41,6 +39,7 @@ extension JournalOperation {
             let stored = try journal.storedMessages(of: consumer.topics, from: 0)
             return ConsumerDeletion(
                 discarded: unacknowledged - kept,
+                leased: consumer.leases,
                 kept: kept,
                 repeated: max(0, stored - unacknowledged),
                 isBusy: try journal.busyTime(of: consumer) > .zero
@@ -53,6 +52,8 @@ extension JournalOperation {
 package struct ConsumerDeletion: Equatable, Sendable {
     /// Messages that it has not acknowledged, and that the inbox keeps only for consumers.
     package let discarded: Int
+    /// Those of them that it has taken; a running worker gets only the others.
+    package let leased: Int
     /// Durable messages that it has not had, and that go on waiting for a first reader.
     package let kept: Int
     /// Stored messages that it has passed, and that a new consumer of its name would get.
@@ -61,32 +62,29 @@ package struct ConsumerDeletion: Equatable, Sendable {
     package let isBusy: Bool
 }
 
-/// Where a deleted consumer was, so that its running worker does not repeat what it has finished.
-struct Bookmark: Equatable, Sendable {
-    let consumer: String
-    let topics: [String]
-    let next: UInt64
-    /// The journal's time from which a consumer of this name starts over.
-    let ends: Int64
-}
-
+/// A *bookmark* is where a deleted consumer was, so that its worker repeats nothing.
 extension JournalTransaction {
     /// Returns where a new consumer goes on, if it takes the place of a deleted one.
-    mutating func takeBookmark(of name: String, topics: [String]) -> UInt64? {
-        guard let index = state.bookmarks.firstIndex(where: { $0.consumer.hasSameBytes(as: name) })
-        else { return nil }
-        let bookmark = state.bookmarks.remove(at: index)
-        return bookmark.ends > now && bookmark.topics == topics ? bookmark.next : nil
+    func takeBookmark(of name: String, topics: [String]) throws(StorageFailure) -> UInt64? {
+        let row = try connection.row(
+            "SELECT next FROM bookmark WHERE consumer = ? AND topics = ? AND ends > ?",
+            [.name(name), .name(topics.joined(separator: " ")), .integer(now)]
+        )
+        try connection.run("DELETE FROM bookmark WHERE consumer = ?", [.name(name)])
+        return try row?.number(0)
     }
 
-    fileprivate mutating func addBookmark(for consumer: Consumer, lasting time: Duration) {
-        let bookmark = Bookmark(
-            consumer: consumer.name,
-            topics: consumer.topics,
-            next: consumer.next,
-            ends: state.clock.after(time)
+    fileprivate func addBookmark(for consumer: Consumer, lasting time: Duration)
+        throws(StorageFailure)
+    {
+        try connection.run("DELETE FROM bookmark WHERE ends <= ?", [.integer(now)])
+        try connection.run(
+            "INSERT OR REPLACE INTO bookmark (consumer, topics, next, ends) VALUES (?, ?, ?, ?)",
+            [
+                .name(consumer.name), .name(consumer.topics.joined(separator: " ")),
+                .number(consumer.next), .integer(state.clock.after(time)),
+            ]
         )
-        state.bookmarks = (state.bookmarks + [bookmark]).suffix(limits.consumers)
     }
 
     /// How long until the consumer's last lease expires.

@@ -195,7 +195,7 @@ extension JournalTransaction {
         of topics: [String],
         from start: ConsumerStart
     ) throws(StorageFailure) -> Int {
-        let first = max(state.oldest(), takeBookmark(of: name, topics: topics) ?? 0)
+        let first = max(state.oldest(), try takeBookmark(of: name, topics: topics) ?? 0)
         var consumer = Consumer(
             id: (state.consumers.last?.id ?? 0) + 1,
             name: name,

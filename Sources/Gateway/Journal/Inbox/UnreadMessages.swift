@@ -157,6 +157,7 @@ extension JournalTransaction {
     /// have started.
     mutating func excuseReaders(for milliseconds: Int64) throws(StorageFailure) {
         try connection.run("UPDATE unread SET since = since + ?", [.integer(milliseconds)])
+        try connection.run("UPDATE bookmark SET ends = ends + ?", [.integer(milliseconds)])
         for index in state.consumers.indices { state.consumers[index].idleSince += milliseconds }
     }
 }

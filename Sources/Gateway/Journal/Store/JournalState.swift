@@ -17,8 +17,6 @@ struct JournalState: Equatable, Sendable {
     var backlog: Backlog = Backlog()
     /// In the order of their creation.
     var consumers: [Consumer] = []
-    /// Deleted consumers whose worker still runs; they are not saved.
-    var bookmarks: [Bookmark] = []
     /// The number of the next message of the outbox.
     var outboxNext: UInt64 = 1
     /// What waits for all recipients together.

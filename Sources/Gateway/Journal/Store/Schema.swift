@@ -179,6 +179,10 @@ enum Schema {
         CREATE TABLE IF NOT EXISTS owner (
             id INTEGER PRIMARY KEY CHECK (id = 1), member BLOB NOT NULL, file_created INTEGER
         ) STRICT;
+        CREATE TABLE IF NOT EXISTS bookmark (
+            consumer BLOB PRIMARY KEY, topics BLOB NOT NULL, next INTEGER NOT NULL,
+            ends INTEGER NOT NULL
+        ) STRICT, WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS takeover (
             id INTEGER PRIMARY KEY CHECK (id = 1), kind BLOB NOT NULL, member BLOB,
             noticed INTEGER NOT NULL, written INTEGER NOT NULL, inbox_next INTEGER NOT NULL,

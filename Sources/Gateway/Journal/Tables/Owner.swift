@@ -24,7 +24,7 @@ extension JournalOperation {
 
 /// The messages of a journal that are not finished.
 package struct Holdings: Equatable, Sendable {
-    /// Messages that wait for a reader; one that was read counts for each consumer that needs it.
+    /// Messages that wait for a reader.
     package var inbox: Int
     package var deadLetters: Int
     package var outbox: Int
@@ -119,9 +119,22 @@ extension JournalTransaction {
     }
 
     fileprivate func holdings() throws(StorageFailure) -> Holdings {
-        var inbox = state.backlog.unread
-        for consumer in state.consumers where consumer.hasWork {
-            inbox += consumer.waiting + consumer.leases - (try unreadMessages(ahead: consumer))
+        var leased = RangeSet<UInt64>()
+        try connection.scan("SELECT first, sequence FROM lease ORDER BY first") {
+            row throws(StorageFailure) in
+            let first = try row.number(0)
+            leased.insert(contentsOf: first..<max(first, try row.number(1) &+ 1))
+            return true
+        }
+        // The backlog counts a segment whole, though a part of it may be finished.
+        var inbox = 0
+        try connection.scan(Segment.select) { row throws(StorageFailure) in
+            let segment = try Segment(row)
+            let ahead = state.consumers.lazy.filter { $0.wants(segment.topic) }
+                .map { segment.count(from: $0.next) }.reduce(segment.unread, max)
+            let passed = segment.first..<segment.last + 1 - UInt64(ahead)
+            inbox += ahead + passed.count(where: leased.contains)
+            return true
         }
         return Holdings(
             inbox: inbox,

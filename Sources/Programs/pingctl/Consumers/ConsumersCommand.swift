@@ -116,25 +116,37 @@ struct ForgetConsumerCommand: GatewayCommand {
             for: ConsumerPreviewBody.self,
             Self.describe
         )
-        if let status = consent.stop(before: before, on: session.console) { return status }
+        if let status = consent.stop(before: before, of: name, in: session) { return status }
         try client.delete(path)
         return .done
     }
 
     private static func describe(_ body: ConsumerPreviewBody, in said: inout Consequences) {
-        if body.discarded > 0 {
-            let messages = Consequences.text(body.discarded)
-            said.warn("this gives up \(messages) that \(body.name) has not acknowledged")
-        }
-        if body.kept > 0 {
-            said.note("the inbox keeps \(Consequences.text(body.kept, "unread durable message"))")
-        }
+        let discarded = Consequences.text(body.discarded)
         if body.inUse {
             said.warn(
                 "a worker still reads as \(body.name): it will make the consumer anew, and go on "
                     + "where it was"
             )
-        } else if body.repeated > 0 {
+            if body.leased > 0 {
+                said.warn(
+                    "\(Consequences.text(body.leased)) that it has leased will not be tried again"
+                )
+            }
+            if body.discarded > body.leased {
+                said.warn(
+                    "until it does, the inbox may delete \(discarded) that it has not finished"
+                )
+            }
+            return
+        }
+        if body.discarded > 0 {
+            said.warn("this gives up \(discarded) that \(body.name) has not acknowledged")
+        }
+        if body.kept > 0 {
+            said.note("the inbox keeps \(Consequences.text(body.kept, "unread durable message"))")
+        }
+        if body.repeated > 0 {
             let messages = Consequences.text(body.repeated)
             said.warn("a later consumer of this name will get \(messages) again")
         }

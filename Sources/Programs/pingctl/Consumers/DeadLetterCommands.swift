@@ -90,6 +90,12 @@ struct LetterRange: ParsableArguments {
     @Option(help: ArgumentHelp("Only dead letters up to this number.", valueName: "number"))
     var through: UInt64?
 
+    /// Says that the consumer has none of these letters.
+    func absence(at consumer: String) -> String {
+        let place = after == nil && through == nil ? "" : " with these numbers"
+        return "the consumer \(consumer) has no dead letters\(place); see pingctl consumers dead"
+    }
+
     /// Sends one request to `path`, which may leave letters for the next.
     func ask(_ node: GatewayClient, _ path: String, for consumer: String, isDry: Bool = false)
         throws(PingctlError) -> BulkResultBody
@@ -129,7 +135,7 @@ struct RetryCommand: GatewayCommand {
         name: "retry",
         abstract: "Gives a consumer its dead letters back, with all attempts.",
         discussion: """
-            Its workers get them like other messages; other consumers do not get them again. A \
+            They count as LEASED until a worker has done them; no other consumer gets them. A \
             letter stays if the inbox has no room, or if the consumer was deleted or has other \
             topics now. The exit code is 2 if some stay, and 1 if none was given back.
 
@@ -157,15 +163,17 @@ struct RetryCommand: GatewayCommand {
         let client = try connection.client(environment: session.environment)
         let result = try range.finish(client, "/messages/retry", for: name)
         guard result.done + result.left > 0 else {
-            session.console.complain("\(name) has no such dead letters; see pingctl consumers dead")
+            session.console.complain(range.absence(at: name))
             return .no
         }
         session.console.write("retried \(Consequences.text(result.done, "dead letter"))\n")
         guard result.left > 0 else { return .done }
-        session.console.complain(
-            "\(Consequences.text(result.left, "dead letter")) left: the inbox is full, or no such "
-                + "consumer takes the topic; start its worker, and try again"
-        )
+        let consumers = try? client.ask("/consumers", for: ConsumersBody.self).body.consumers
+        let reason =
+            consumers?.contains { $0.name == name } == false
+            ? "the consumer was deleted; start its worker, and try again"
+            : "the inbox is full, or the consumer has other topics now; see pingctl status"
+        session.console.complain("\(Consequences.text(result.left, "dead letter")) left: \(reason)")
         return result.done > 0 ? .partly : .no
     }
 }
@@ -227,13 +235,13 @@ struct DiscardCommand: GatewayCommand {
         let found = try range.ask(client, "/messages/discard", for: consumer, isDry: true)
         guard found.left > 0 else {
             session.console.complain(
-                "\(consumer) has no such dead letters; see pingctl consumers dead"
+                range.absence(at: consumer)
             )
             return .no
         }
         var before = Consequences()
         before.warn("this deletes \(Consequences.text(found.left, "dead letter")) of \(consumer)")
-        if let status = consent.stop(before: before, on: session.console) { return status }
+        if let status = consent.stop(before: before, of: consumer, in: session) { return status }
         // Letters that have come since the question stay.
         var counted = range
         counted.through = found.through

@@ -47,8 +47,13 @@ struct ForgetCommand: NodeCommand {
         for name in names {
             do throws(PingctlError) {
                 let path = "/members/" + PercentEncoding.encode(name) + "/forget"
-                let before = try Self.consequences(of: path, at: node)
-                if let status = consent.stop(before: before, on: session.console) {
+                let (before, isListed) = try Self.consequences(of: path, at: node)
+                if consent.dryRun, !isListed, before.sentences.isEmpty {
+                    session.console.complain("this node lists no \(name); see pingctl members")
+                    refused += 1
+                    continue
+                }
+                if let status = consent.stop(before: before, of: name, in: session) {
                     if status == .no { refused += 1 } else { forgotten += 1 }
                     if status == .partly { silent += 1 }
                     continue
@@ -82,25 +87,30 @@ struct ForgetCommand: NodeCommand {
     }
 
     private static func consequences(of path: String, at node: GatewayClient) throws(PingctlError)
-        -> Consequences
+        -> (Consequences, isListed: Bool)
     {
-        try Consequences(asking: node, path + "/preview", for: ForgetPreviewBody.self) {
-            body,
-            said in
-            for outbox in body.outboxes {
-                if outbox.cancelled > 0 {
-                    let messages = Consequences.text(outbox.cancelled, "durable message")
-                    said.warn("this deletes \(messages) for \(body.name) at \(outbox.node)")
-                }
-                if outbox.kept > 0 {
-                    let messages = Consequences.text(outbox.kept)
-                    said.note("\(outbox.node) keeps \(messages) for the next owner of the key")
-                }
-            }
-            guard !body.notKnown.isEmpty else { return }
-            let nodes = body.notKnown.joined(separator: ", ")
-            said.doubt("it is not known what waits for \(body.name) at \(nodes)")
+        var isListed = true
+        let all = try Consequences(asking: node, path + "/preview", for: ForgetPreviewBody.self) {
+            isListed = $0.listed
+            describe($0, in: &$1)
         }
+        return (all, isListed)
+    }
+
+    private static func describe(_ body: ForgetPreviewBody, in said: inout Consequences) {
+        for outbox in body.outboxes {
+            if outbox.cancelled > 0 {
+                let messages = Consequences.text(outbox.cancelled, "durable message")
+                said.warn("this deletes \(messages) for \(body.name) at \(outbox.node)")
+            }
+            if outbox.kept > 0 {
+                let messages = Consequences.text(outbox.kept)
+                said.note("\(outbox.node) keeps \(messages) for the next owner of the key")
+            }
+        }
+        guard !body.notKnown.isEmpty else { return }
+        let nodes = body.notKnown.joined(separator: ", ")
+        said.doubt("it is not known what waits for \(body.name) at \(nodes)")
     }
 
     private static func rows(_ answer: ForgetBody) -> [[Table.Cell]] {

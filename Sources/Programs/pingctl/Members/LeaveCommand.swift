@@ -40,7 +40,9 @@ struct LeaveCommand: NodeCommand {
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
             if let sentence = $0.sentence { $1.warn(sentence) }
         }
-        if consent.dryRun { return consent.stop(before: before, on: session.console) ?? .done }
+        if consent.dryRun {
+            return consent.stop(before: before, of: "this node", in: session) ?? .done
+        }
         for sentence in before.sentences { session.console.complain(sentence) }
         guard try isMeant(node, session.console) else {
             session.console.complain("nothing was changed")

@@ -7,8 +7,9 @@ import Glibc
 /// The options of a command that says beforehand which messages it deletes or repeats.
 struct ConsequenceOptions: ParsableArguments {
     static let help: String = """
-        pingctl first says on standard error what becomes of the messages. If you have typed the \
-        command, it asks before any is lost; in a script it goes on.
+        pingctl first says on standard error what becomes of the messages. If you have typed it as \
+        a command of its own, it asks before any is lost or repeated. Run by a script or another \
+        program, it goes on.
         """
 
     @Flag(help: "Do not ask for confirmation.")
@@ -18,10 +19,18 @@ struct ConsequenceOptions: ParsableArguments {
     var dryRun: Bool = false
 
     /// Says the consequences, and returns the exit status if the command must not go on.
-    func stop(before consequences: Consequences, on console: Console) -> ExitStatus? {
+    ///
+    /// - `subject`: what the command is about, for a dry run that has nothing to say.
+    func stop(before consequences: Consequences, of subject: String, in session: CommandContext)
+        -> ExitStatus?
+    {
+        let console = session.console
         for sentence in consequences.sentences { console.complain(sentence) }
         if dryRun {
-            if consequences.sentences.isEmpty { console.complain("no message would be affected") }
+            if let answer = consequences.answer { session.show(answer) { "" } }
+            if consequences.sentences.isEmpty {
+                console.complain("no message of \(subject) would be affected")
+            }
             return consequences.isKnown ? .done : .partly
         }
         guard consequences.areHarmful, !yes, Self.isTyped, !console.confirm("Continue?") else {
@@ -47,6 +56,8 @@ struct Consequences {
     /// Whether messages are lost or repeated, or may be.
     private(set) var areHarmful: Bool = false
     private(set) var isKnown: Bool = true
+    /// The node's JSON, if it has given any.
+    private(set) var answer: [UInt8]?
 
     /// The consequences that a node describes at `target`; an older node cannot.
     init<Body: APIBody>(
@@ -57,6 +68,7 @@ struct Consequences {
     ) throws(PingctlError) {
         do throws(PingctlError) {
             let answer = try node.ask(target, for: type, waiting: GatewayClient.grace)
+            self.answer = answer.bytes
             describe(answer.body, &self)
         } catch {
             switch error {
