@@ -102,6 +102,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("GatewayAPI", "JSONText", "TextForms"),
         module("Findings", "GatewayAPI", "TextForms"),
         module("DNS", "TextForms"),
+        module("JobQueue", "Determinism", "TextForms"),
+        module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
         module("ServiceRouting", "Determinism", "TextForms"),
         module(
             "Journal",
@@ -190,6 +192,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         program(
             "pingsim",
             "Simulation",
+            "JobSimulation",
             "TextForms",
             "Determinism",
             "ServiceRouting",
@@ -238,6 +241,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         program("journal-writer", "Journal", "Reactor", "Determinism", in: "JournalWriter"),
         tests("Findings", "Findings", "LinkDiagnosis"),
         tests("DNS", "DNS"),
+        tests("JobQueue", "JobSimulation"),
         tests("ServiceRouting", "ServiceRouting"),
         tests("Journal", "Journal", "journal-writer"),
         tests("Gateway", "Gateway", "TestNodes"),

@@ -27,7 +27,7 @@ package struct Cluster {
     /// Empty unless packets are in shorthand.
     var announcements: SharedAnnouncements
     var random: SplitMix64
-    var events = EventSchedule()
+    var events = EventSchedule<Event>()
     var slownesses = 0
     var runQueue: RunQueue = RunQueue()
 

@@ -1,32 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 import HeapModule
 import Membership
 
 /// Future events, the earliest first; events at the same time in order of insertion.
 ///
 /// The heap holds only the indices of the events, so that the events do not move.
-struct EventSchedule {
-    private struct Entry: Comparable {
-        let at: Instant
-        let number: UInt64
-        let index: Int
-
-        static func < (one: Entry, other: Entry) -> Bool {
-            one.at.nanoseconds == other.at.nanoseconds
-                ? one.number < other.number : one.at.nanoseconds < other.at.nanoseconds
-        }
-    }
-
+package struct EventSchedule<Event> {
     private var entries = Heap<Entry>()
     private var events: [Event?] = []
     private var freeIndices: [Int] = []
     private var insertions: UInt64 = 0
 
+    package init() {}
+
     var count: Int { entries.count }
 
-    mutating func push(_ event: Event, at: Instant) {
+    package mutating func push(_ event: Event, at: Instant) {
         insertions += 1
         let index = freeIndices.popLast() ?? events.count
         if index == events.count { events.append(event) } else { events[index] = event }
@@ -34,7 +25,7 @@ struct EventSchedule {
     }
 
     /// Removes the earliest event, if it is due by `latest`.
-    mutating func pop(by latest: Instant) -> (at: Instant, event: Event)? {
+    package mutating func pop(by latest: Instant) -> (at: Instant, event: Event)? {
         guard let first = entries.min, first.at <= latest, let event = events[first.index] else {
             return nil
         }
@@ -42,6 +33,17 @@ struct EventSchedule {
         events[first.index] = nil
         freeIndices.append(first.index)
         return (first.at, event)
+    }
+}
+
+private struct Entry: Comparable {
+    let at: Instant
+    let number: UInt64
+    let index: Int
+
+    static func < (one: Entry, other: Entry) -> Bool {
+        one.at.nanoseconds == other.at.nanoseconds
+            ? one.number < other.number : one.at.nanoseconds < other.at.nanoseconds
     }
 }
 

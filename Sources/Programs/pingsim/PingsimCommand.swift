@@ -22,11 +22,12 @@ struct PingsimCommand: AsyncParsableCommand {
               pingsim crashes --nodes 16 100
               pingsim catalogue --nodes 1000 --instances 20
               pingsim doctor --seeds 200 --faults 2
+              pingsim jobs --seeds 1000
             """,
         subcommands: [
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
             ConvergeCommand.self, CrashesCommand.self, FalseDeathsCommand.self,
-            DoctorScoreCommand.self, CatalogueCommand.self,
+            DoctorScoreCommand.self, CatalogueCommand.self, JobsCommand.self,
         ]
     )
 }

@@ -5,6 +5,7 @@ import GatewayAPI
 import Synchronization
 import TestSupport
 import Testing
+import TextForms
 
 @testable import GatewayCluster
 @testable import Memberlist

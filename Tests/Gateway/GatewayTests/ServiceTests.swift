@@ -9,6 +9,7 @@ import ServiceRouting
 import Synchronization
 import TestSupport
 import Testing
+import TextForms
 
 @testable import Gateway
 @testable import GatewayCluster

@@ -76,7 +76,7 @@ import Wire
     }
 
     @Test func `events come in order of time, then of insertion`() {
-        var events = EventSchedule()
+        var events = EventSchedule<Event>()
         var random = SplitMix64(seed: 1)
         var expected: [(at: Int64, number: Int)] = []
         for number in 0..<500 {

@@ -4,6 +4,7 @@ package import GatewayRequests
 package import HTTPServer
 import JSONText
 package import Memberlist
+import TextForms
 
 /// The members that a request chooses without naming them.
 ///

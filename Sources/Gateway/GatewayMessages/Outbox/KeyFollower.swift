@@ -5,6 +5,7 @@ import GatewayCluster
 import Journal
 import Memberlist
 import Synchronization
+import TextForms
 
 /// Gives the durable messages that follow their key to the next owner, when one dies or leaves.
 ///

@@ -8,6 +8,7 @@ import HTTPServer
 package import Logging
 import Memberlist
 import ServiceRouting
+import TextForms
 
 /// How a listener shows an application to the client of one request.
 protocol RelayFront: Sendable {

@@ -7,6 +7,7 @@ import Memberlist
 import Messaging
 import ServiceRouting
 import Synchronization
+import TextForms
 
 /// The way of one request through the instances of a service; `ProxyIngress` keeps it.
 struct Failover: Sendable {

@@ -7,6 +7,7 @@ import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
+import TextForms
 
 /// This node's requests to services: where each goes, and whether its instance hangs.
 ///

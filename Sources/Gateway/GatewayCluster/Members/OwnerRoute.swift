@@ -5,35 +5,10 @@ import HTTP1
 package import HTTPServer
 import JSONText
 package import Memberlist
-import TextForms
+package import TextForms
 
-/// Finds the member that owns a key by rendezvous hashing (highest random weight).
-///
-/// Each live member has a score for the key, and the highest score owns it. Nodes that see the same
-/// live members find the same owner without asking each other. When one of n members goes, only its
-/// keys move, evenly to the others. `docs/api/ownership.md` has test vectors for other programs.
-package struct Ownership {
-    /// The hash of the key; that of each name continues from here.
-    private let prefix: FNVHash
-
-    package init(of key: String) {
-        var hash = FNVHash()
-        hash.add(terminated: key)
-        prefix = hash
-    }
-
-    /// Hashes key, zero byte and name with FNV-1a, then mixes the bits as SplitMix64 does.
-    ///
-    /// With FNV alone, names that differ in their last byte would get scores close to each other.
-    package func score(_ name: String) -> UInt64 {
-        var names = prefix
-        names.add(name.utf8)
-        var hash = names.value
-        hash = (hash ^ hash >> 30) &* 0xBF58_476D_1CE4_E5B9
-        hash = (hash ^ hash >> 27) &* 0x94D0_49BB_1331_11EB
-        return hash ^ hash >> 31
-    }
-
+/// Applies `Ownership` to the members of a cluster.
+extension Ownership {
     /// Returns the candidates with the highest scores, the owner first.
     ///
     /// `candidates` are sorted by name, so that of equal scores the bytewise first name wins.
@@ -47,10 +22,7 @@ package struct Ownership {
             }
             return best.map { [$0.member] } ?? []
         }
-        let scores = candidates.map { score($0.name) }
-        return scores.indices.sorted { scores[$0] > scores[$1] }.prefix(count).map {
-            candidates[$0]
-        }
+        return ranking(count, of: candidates.map(\.name)).map { candidates[$0] }
     }
 }
 

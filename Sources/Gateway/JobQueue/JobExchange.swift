@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Determinism
+
+/// Keeps each job on the two holders of its queue, without clock, chance or disk of its own.
+///
+/// Members, calls, replies and the time go in, with the table as one transaction sees it. The
+/// driver makes the returned calls and replies only after the commit; if that fails, it goes on
+/// with the value from before. Call `advance(to:in:)` after each change.
+package struct JobExchange: Sendable {
+    /// A call must end within this time; a tombstone outlasts it.
+    package static let callTimeout: Duration = .seconds(10)
+
+    /// The jobs of one call, and of one step through the table.
+    private static let pageSize: Int = 1_000
+    /// A call ends with the payload that reaches this size.
+    private static let payloadBytes: Int = 1 << 20
+    private static let retryPause: Duration = .seconds(1)
+    /// The time between calls to an idle primary; only their failures show that it is unreachable.
+    private static let probeInterval: Duration = .seconds(10)
+
+    /// The calls to one member; one is in progress at a time.
+    private struct Peer: Sendable {
+        /// The call in progress, and the member's run as gossip had it when the call began.
+        var call: (jobs: [Job], run: UInt64?)?
+        var lastCall: Instant
+        var hasFailed: Bool = false
+    }
+
+    /// A walk through all records after the members have changed; can go from `at` to `over`.
+    private enum Sweep: Equatable {
+        case at(after: Job.ID?)
+        case over
+    }
+
+    package private(set) var nextDeadline: Instant?
+    private var replica: Replica
+    private var peers: [String: Peer] = [:]
+    private var sweep: Sweep = .at(after: nil)
+    /// When the last sweep began.
+    private var sweptAt: Instant
+
+    /// - `members`: the complete list; a node that still looks for its cluster must not begin.
+    package init(name: String, run: UInt64, members: [String: QueueMember], at now: Instant) {
+        replica = Replica(name: name, run: run)
+        replica.members.update(members, at: now)
+        sweptAt = now
+    }
+
+    package var members: QueueMembers { replica.members }
+    /// What senders, workers and operators may do at this member.
+    package var requests: JobRequests { JobRequests(replica: replica) }
+
+    package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
+        if replica.members.update(members, at: now) { beginSweep(at: now) }
+    }
+
+    /// Whether every member that answers has all changes; a node that stops waits for that.
+    package func isFlushed<Table: JobTable>(in table: Table) throws(Table.Failure) -> Bool {
+        try !table.membersWithUnsent().contains(where: replica.members.answers)
+    }
+
+    // MARK: Calling
+
+    /// Does what is due, and returns the calls to make; each must end with `receive`.
+    package mutating func advance<Table: JobTable>(to now: Instant, in table: inout Table)
+        throws(Table.Failure) -> [(member: String, call: JobSyncCall)]
+    {
+        if replica.members.nextChange(after: sweptAt) ?? .distantFuture <= now {
+            beginSweep(at: now)
+        }
+        try continueSweep(in: &table, at: now)
+        try table.removeTombstones(by: now, limit: Self.pageSize)
+        var deadlines = [try table.nextRemoval(), replica.members.nextChange(after: sweptAt)]
+        if sweep != .over { deadlines.append(now) }
+        let unsent = try table.membersWithUnsent()
+        let wanted = unsent.union(try table.primaries()).subtracting([replica.name])
+        var calls: [(member: String, call: JobSyncCall)] = []
+        for member in wanted.sorted() where !replica.members.isAway(member) {
+            var peer = peers[member] ?? Peer(lastCall: now)
+            defer { peers[member] = peer }
+            guard peer.call == nil else { continue }
+            let pause =
+                peer.hasFailed
+                ? Self.retryPause : unsent.contains(member) ? .zero : Self.probeInterval
+            guard peer.lastCall + pause <= now else {
+                deadlines.append(peer.lastCall + pause)
+                continue
+            }
+            let (call, jobs) = try makeCall(to: member, from: table, at: now)
+            peer.call = (jobs, replica.members.members[member]?.run)
+            calls.append((member, call))
+        }
+        nextDeadline = deadlines.compactMap(\.self).min()
+        return calls
+    }
+
+    private func makeCall<Table: JobTable>(to member: String, from table: Table, at now: Instant)
+        throws(Table.Failure) -> (JobSyncCall, jobs: [Job])
+    {
+        var call = JobSyncCall(run: replica.run, calleeRun: replica.members.members[member]?.run)
+        var jobs: [Job] = []
+        var bytes = 0
+        for record in try table.unsent(to: member, limit: Self.pageSize)
+        where bytes < Self.payloadBytes {
+            let payload = record[member]?.state == .lacking ? try table.payload(record.job.id) : nil
+            bytes += payload?.count ?? 0
+            jobs.append(record.job)
+            call.entries.append(
+                .init(job: record.job.moved(from: now, to: .origin), payload: payload)
+            )
+        }
+        call.primaries = replica.members.newestRuns(of: jobs.map(\.primary))
+        return (call, jobs)
+    }
+
+    /// Takes the reply to the call in progress; `nil` if the call has failed.
+    ///
+    /// - Returns: the jobs that the member is now known to have on its disk.
+    @discardableResult
+    package mutating func receive<Table: JobTable>(
+        _ reply: JobSyncReply?,
+        from member: String,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> [Job.ID] {
+        guard let (jobs, runBefore) = peers[member]?.call else { return [] }
+        peers[member] = Peer(lastCall: now, hasFailed: reply?.answers.count != jobs.count)
+        guard let reply, reply.answers.count == jobs.count else {
+            // Jobs that have waited for this answer may go on.
+            if replica.members.answers(member) { beginSweep(at: now) }
+            replica.members.noteFailure(of: member, at: now)
+            return []
+        }
+        hear(from: member, in: reply.run, reply.primaries, at: now)
+        // The member has restarted since it replied, perhaps with another disk.
+        let run = replica.members.members[member]?.run
+        guard run == runBefore || run == reply.run else { return [] }
+        var copied: [Job.ID] = []
+        for (sent, answer) in zip(jobs, reply.answers) {
+            guard var record = try table.record(sent.id) else { continue }
+            let state = merge(answer, to: sent, into: &record, at: now)
+            replica.note(state, of: (member, reply.run), in: &record, at: now)
+            if answer != .lacking, record.job.keepers.contains(member) { copied.append(sent.id) }
+            replica.place(&record, at: now)
+            try table.save(record)
+        }
+        return copied
+    }
+
+    /// Returns what the member that has answered has of the record's job.
+    private func merge(
+        _ answer: JobSyncReply.Answer,
+        to sent: Job,
+        into record: inout JobRecord,
+        at now: Instant
+    ) -> JobRecord.Copy.State {
+        switch answer {
+        case .lacking where record.endedAt == nil:
+            return .lacking
+        case .stored, .lacking:
+            return record.job.supersedes(sent) ? .behind : .current
+        case .newer(let job):
+            guard job.id == sent.id, !record.job.supersedes(job) else { return .behind }
+            let needsPayload = record.endedAt != nil && replica.mustKeep(job)
+            // The primary knows that this member is behind, and will send the job with its payload.
+            if job.supersedes(record.job), !needsPayload {
+                replica.replace(&record, by: job.moved(from: .origin, to: now), at: now)
+            }
+            return .current
+        }
+    }
+
+    // MARK: Being called
+
+    package mutating func answer<Table: JobTable>(
+        _ call: JobSyncCall,
+        from member: String,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> JobSyncReply {
+        hear(from: member, in: call.run, call.primaries, at: now)
+        var reply = JobSyncReply(run: replica.run)
+        for entry in call.entries {
+            let answer = try store(entry, of: call, from: member, &table, at: now)
+            reply.answers.append(answer)
+            guard case .newer(let job) = answer else { continue }
+            reply.primaries.merge(replica.members.newestRuns(of: [job.primary])) { own, _ in own }
+        }
+        return reply
+    }
+
+    private func store<Table: JobTable>(
+        _ entry: JobSyncCall.Entry,
+        of call: JobSyncCall,
+        from member: String,
+        _ table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> JobSyncReply.Answer {
+        let job = entry.job.moved(from: .origin, to: now)
+        let known = try table.record(job.id)
+        var record = known ?? JobRecord(job)
+        if known == nil || job.supersedes(record.job) {
+            if replica.mustKeep(job), known == nil || record.endedAt != nil {
+                guard let payload = entry.payload else { return .lacking }
+                try table.save(payload: payload, of: job.id)
+            }
+            replica.replace(&record, by: job, at: now)
+            // Otherwise members whose tombstones are gone would pass one around for ever.
+            if known == nil, record.endedAt != nil { record.copies = [] }
+        }
+        let isNewer = record.job.supersedes(job)
+        // A call from or to an earlier run may be about a disk that is gone, so the job is offered
+        // back. Otherwise a wiped member could keep a job of which its primary tells it no more.
+        let isRecent =
+            replica.members.members[member]?.run == call.run && call.calleeRun == replica.run
+        let state: JobRecord.Copy.State = isRecent && !isNewer ? .current : .behind
+        replica.note(state, of: (member, call.run), in: &record, at: now)
+        replica.place(&record, at: now)
+        try table.save(record)
+        return isNewer ? .newer(record.job.moved(from: now, to: .origin)) : .stored
+    }
+
+    private mutating func hear(
+        from member: String,
+        in run: UInt64,
+        _ primaries: [String: UInt64],
+        at now: Instant
+    ) {
+        // Hand-overs have waited for this member.
+        if !replica.members.answers(member) { beginSweep(at: now) }
+        replica.members.hear(primaries)
+        replica.members.hear([member: run])
+        replica.members.noteAnswer(of: member)
+    }
+
+    // MARK: After a change of the members
+
+    private mutating func beginSweep(at now: Instant) {
+        sweep = .at(after: nil)
+        sweptAt = now
+    }
+
+    private mutating func continueSweep<Table: JobTable>(in table: inout Table, at now: Instant)
+        throws(Table.Failure)
+    {
+        guard case .at(let last) = sweep else { return }
+        let page = try table.records(after: last, limit: Self.pageSize)
+        for former in page {
+            var record = former
+            replica.doubtCopies(of: &record)
+            replica.place(&record, at: now)
+            if record != former { try table.save(record) }
+        }
+        sweep = page.count < Self.pageSize ? .over : .at(after: page.last?.job.id)
+    }
+}

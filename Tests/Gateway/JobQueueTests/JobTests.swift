@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import JobQueue
+import JobSimulation
+import TestSupport
+import Testing
+
+/// The life of a job at a holder that is alone.
+@Suite(.scoped) final class JobTests {
+    private var table = MemoryTable()
+    private var now = Instant.origin
+    private let requests = JobExchange(
+        name: "a",
+        run: 1,
+        members: ["a": QueueMember(.holding, run: 1)],
+        at: .origin
+    ).requests
+
+    @discardableResult
+    private func add(_ id: Job.ID, _ change: (inout JobOptions) -> Void = { _ in }) -> Bool {
+        var options = JobOptions()
+        change(&options)
+        return requests.add([1], as: id, to: "q", options, in: &table, at: now)
+    }
+
+    private func lease(after seconds: Int = 0) -> JobRequests.Leased? {
+        now += .seconds(seconds)
+        return requests.lease(from: "q", limit: 1, for: .seconds(30), in: &table, at: now).first
+    }
+
+    @Test func `by default the first pause is at most 10 s, and a job outlasts a day`() {
+        let options = JobOptions()
+        let firsts = (0..<200).map { options.pause(after: 1, of: $0) }
+        #expect(firsts.allSatisfy { .seconds(5) ... .seconds(10) ~= $0 } && Set(firsts).count > 190)
+        for id: Job.ID in 0..<200 {
+            let pauses = (1..<options.attempts).map { options.pause(after: $0, of: id) }
+            #expect(
+                pauses.reduce(.zero, +) > .seconds(86_400)
+                    && pauses.allSatisfy { $0 <= .seconds(3_600) }
+            )
+        }
+    }
+
+    @Test func `a worker keeps its job while it extends the lease, and a failure ends it`() throws {
+        add(1)
+        let token = try #require(lease()).token
+        for _ in 0..<5 {
+            #expect(lease(after: 29) == nil)
+            #expect(requests.extend(token, by: .seconds(30), in: &table, at: now) == .changed)
+        }
+        #expect(requests.release(token, delay: nil, in: &table, at: now) == .changed)
+        #expect(lease(after: 4) == nil)
+        #expect(lease(after: 6)?.attempt == 2)
+        #expect(requests.release(token, delay: nil, in: &table, at: now) == .outdated)
+    }
+
+    @Test func `a late acknowledgement counts, and the job's id is not added again`() throws {
+        add(1)
+        let token = try #require(lease()).token
+        #expect(lease(after: 31) == nil)
+        requests.acknowledge(token, in: "q", &table, at: now)
+        #expect(!add(1) && lease(after: 20) == nil && table.payload(1) == nil)
+    }
+
+    @Test func `a job without attempts or time is a dead letter until it is retried`() {
+        add(1) { $0.attempts = 1 }
+        add(2) { ($0.delay, $0.ttl) = (.seconds(5), .seconds(5)) }
+        #expect(lease()?.token.job == 1 && lease() == nil)
+        #expect(lease(after: 60) == nil && lease() == nil)
+        #expect(table.all.values.map(\.job.state) == [.dead, .dead])
+        for (id, isDiscarded): (Job.ID, Bool) in [(1, true), (2, false)] {
+            let outcome = requests.endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
+            #expect(outcome == .changed)
+        }
+        #expect(lease()?.token.job == 2 && lease() == nil)
+    }
+}
