@@ -105,7 +105,7 @@ import Testing
         await settle(disk)
         #expect(transfer.takeRoom(upTo: .max) == Self.block)
         spool = nil
-        await settle(disk)
-        #expect(disk.fileBytes == 0)
+        // The disk's thread may hold the last reference, and then frees the blocks in a later turn.
+        try await eventually { () async in disk.fileBytes == 0 }
     }
 }
