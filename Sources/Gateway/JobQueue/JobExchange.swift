@@ -211,7 +211,7 @@ package struct JobExchange: Sendable {
         }
         let isNewer = record.job.supersedes(job)
         // A call from or to an earlier run may be about a disk that is gone, so the job is offered
-        // back. Otherwise a wiped member could keep a job of which its primary tells it no more.
+        // back. Otherwise a wiped member could keep a copy that the primary has forgotten.
         let isRecent =
             replica.members.members[member]?.run == call.run && call.calleeRun == replica.run
         let state: JobRecord.Copy.State = isRecent && !isNewer ? .current : .behind

@@ -118,7 +118,7 @@ package struct QueueScenario {
         return holds(cluster)
     }
 
-    /// Several faults that overlap, of which one at most loses a disk; then all are mended.
+    /// Causes overlapping faults with at most one lost disk, and then mends the cluster.
     private mutating func disturb() {
         cluster.lossPercent = [0, 3, 15][below(3)]
         var killed: [Int] = []

@@ -99,21 +99,6 @@ package final class JournalStore: Sendable {
         return try result.get()
     }
 
-    /// The same, but `nil` if the operation fails or takes longer: the disk may hang.
-    package func perform<Answer>(_ operation: JournalOperation<Answer>, within timeout: Duration)
-        async -> Answer?
-    {
-        let (answers, continuation) = AsyncStream<Answer?>.makeStream()
-        perform(operation) { continuation.yield(try? $0.get()) }
-        let timer = Task {
-            try await Task.sleep(for: timeout)
-            continuation.finish()
-        }
-        defer { timer.cancel() }
-        for await answer in answers { return answer }
-        return nil
-    }
-
     /// Runs `body` on the journal's thread after a while, unless the journal is closed by then.
     package func after(_ wait: Duration, _ body: @escaping @Sendable () -> Void) {
         remote.post { loop in _ = loop.schedule(at: loop.now + wait, body) }

@@ -26,7 +26,7 @@ package struct ConsumersRoute: Sendable {
     }
 
     private func acknowledge(_ request: Request) async throws(Problem) -> Response {
-        let (ack, consumers) = (try AckRequest(request), try required())
+        let (ack, consumers) = (try AckRequest(request), try consumers.required())
         let unknown = try await Problem.fromJournal { () async throws(JournalError) in
             try await consumers.acknowledge(ack.sequences, by: ack.consumer)
         }
@@ -36,7 +36,7 @@ package struct ConsumersRoute: Sendable {
 
     private func list(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        let consumers = try await required().journal.answer(to: .consumers())
+        let consumers = try await consumers.required().journal.answer(to: .consumers())
         return Response(
             json: ConsumersBody(consumers: consumers.map { ConsumersBody.Consumer($0) })
         )
@@ -48,7 +48,7 @@ package struct ConsumersRoute: Sendable {
     }
 
     private func deletion(of name: String) async throws(Problem) -> ConsumerPreviewBody {
-        let consumers = try required()
+        let consumers = try consumers.required()
         guard let effect = try await consumers.journal.answer(to: .previewDeletion(of: name)) else {
             throw .noSuchConsumer(name)
         }
@@ -64,7 +64,7 @@ package struct ConsumersRoute: Sendable {
 
     private func delete(_ request: Request) async throws(Problem) -> Response {
         let name = request.parameters["name"] ?? ""
-        let journal = try required().journal
+        let journal = try consumers.required().journal
         // A request that waits now may be followed by the next only after the longest wait.
         let time = try await deletion(of: name).inUse ? GatewaySettings.longestWait * 2 : nil
         guard try await journal.answer(to: .deleteConsumer(name, workerReturn: time)) else {
@@ -74,10 +74,13 @@ package struct ConsumersRoute: Sendable {
         Task { while try await journal.perform(.review()) {} }
         return Response(.noContent)
     }
+}
 
-    private func required() throws(Problem) -> ConsumerQueue {
-        guard let consumers else { throw .noJournal }
-        return consumers
+extension ConsumerQueue? {
+    /// Refuses the request at a node without a journal.
+    func required() throws(Problem) -> ConsumerQueue {
+        guard let self else { throw .noJournal }
+        return self
     }
 }
 

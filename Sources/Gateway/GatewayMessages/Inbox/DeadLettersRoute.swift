@@ -7,7 +7,7 @@ import HTTPServer
 import Journal
 import Messaging
 
-/// The routes below `/messages/dead`: they list dead letters, retry them and discard them.
+/// Lists, retries and discards dead letters: `/messages/dead`, `/retry` and `/discard`.
 struct DeadLettersRoute: Sendable {
     private typealias Step = (DeadLetterSelection) -> JournalOperation<DeadLetterProgress>
 
@@ -36,7 +36,7 @@ struct DeadLettersRoute: Sendable {
             limit: try MessagesQuery.limit(query) ?? 100,
             payloadBytes: MessagesRoute.payloadBytes
         )
-        let letters = try await required().journal.answer(to: operation)
+        let letters = try await consumers.required().journal.answer(to: operation)
         let payloads = letters.reduce(0) { $0 + $1.message.payload.count }
         let body = DeadLettersBody(letters: letters.map { DeadLettersBody.Letter($0) })
         return Response(json: body, capacity: 128 + 256 * letters.count + 3 * payloads)
@@ -44,7 +44,7 @@ struct DeadLettersRoute: Sendable {
 
     private func delete(_ request: Request) async throws(Problem) -> Response {
         let number = try SequenceText.read(request.parameters["number"] ?? "", field: "number")
-        guard try await required().journal.answer(to: .deleteDeadLetter(number)) else {
+        guard try await consumers.required().journal.answer(to: .deleteDeadLetter(number)) else {
             throw .noSuchDeadLetter(number)
         }
         return Response(.noContent)
@@ -71,7 +71,7 @@ struct DeadLettersRoute: Sendable {
         let after = try query.sequenceNumber("after") ?? 0
         let through = try query.sequenceNumber("through") ?? .max
         let isDry = try query.flag("dryRun") ?? false
-        let journal = try required().journal
+        let journal = try consumers.required().journal
         // Letters that come later are left out, or a retry that fails again would never end.
         let last = min(through, journal.statistics.deadLetterNext - 1)
         let all = DeadLetterSelection(of: name, after: after, through: last)
@@ -91,11 +91,6 @@ struct DeadLettersRoute: Sendable {
         try query.single("consumer").map { text throws(Problem) in
             try ConsumerName.read(text, field: "consumer")
         }
-    }
-
-    private func required() throws(Problem) -> ConsumerQueue {
-        guard let consumers else { throw .noJournal }
-        return consumers
     }
 }
 

@@ -264,6 +264,15 @@ extension Problem {
 }
 
 extension JournalStore {
+    /// Returns `nil` if the operation fails or takes longer than `timeout`: the disk may hang.
+    package func perform<Answer>(_ operation: JournalOperation<Answer>, within timeout: Duration)
+        async -> Answer?
+    {
+        let (results, continuation) = AsyncStream<Result<Answer, JournalError>>.makeStream()
+        perform(operation) { continuation.yield($0) }
+        return try? await results.next(within: timeout)?.get()
+    }
+
     /// Performs an operation for a route.
     package func answer<Answer>(to operation: JournalOperation<Answer>) async throws(Problem)
         -> Answer

@@ -63,7 +63,7 @@ struct RequestFilter: Sendable {
         fields.removeAliasesOfPresentNames()
     }
 
-    /// Returns the trailers that may follow `head`, whoever sends them.
+    /// Returns the trailers that may follow `head`; a trusted proxy gets no exception.
     ///
     /// Servers like uvicorn add trailers to the head, and proxies pass on their clients' trailers.
     static func trailers(_ trailers: HeaderFields, after head: HeaderFields) -> HeaderFields {

@@ -2,7 +2,7 @@
 
 /// Deletes a consumer, and says beforehand what that costs.
 ///
-/// `GatewayMessages/Inbox/ConsumerQueue` performs these operations.
+/// `GatewayMessages/Inbox/ConsumersRoute` performs these operations.
 extension JournalOperation {
     /// Deletes a consumer and its leases; its dead letters stay.
     ///

@@ -42,8 +42,7 @@ struct JournalState: Equatable, Sendable {
         messages = InboxRoom(after: inboxFirst - 1)
     }
 
-    /// The number of the oldest stored message, with or without transient ones; of the next message
-    /// if there is none.
+    /// Returns the number of the oldest stored message, or `inboxNext` if the inbox is empty.
     func oldest(transient withTransient: Bool = true) -> UInt64 {
         min(messages.first ?? inboxNext, withTransient ? transient.first ?? inboxNext : inboxNext)
     }

@@ -179,16 +179,15 @@ enum ConsumerNames {
 extension LeaseBody {
     /// What will not be handed out any more, in sentences.
     var missed: [String] {
-        func messages(_ count: UInt64) -> String { count == 1 ? "1 message" : "\(count) messages" }
         var sentences: [String] = []
         if lost > 0 {
             sentences.append(
-                "the inbox dropped \(messages(lost)) before the consumer was done "
+                "the inbox dropped \(quantity(lost)) before the consumer was done "
                     + "(pingd --inbox-messages, --inbox-bytes, --reader-timeout)"
             )
         }
         if dead > 0 {
-            sentences.append("\(messages(dead)) had too many attempts; see pingctl consumers dead")
+            sentences.append("\(quantity(dead)) had too many attempts; see pingctl consumers dead")
         }
         return sentences
     }

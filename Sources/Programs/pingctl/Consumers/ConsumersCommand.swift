@@ -122,7 +122,7 @@ struct ForgetConsumerCommand: GatewayCommand {
     }
 
     private static func describe(_ body: ConsumerPreviewBody, in said: inout Consequences) {
-        let discarded = Consequences.text(body.discarded)
+        let discarded = quantity(body.discarded)
         if body.inUse {
             said.warn(
                 "a worker still reads as \(body.name): it will make the consumer anew, and go on "
@@ -130,7 +130,7 @@ struct ForgetConsumerCommand: GatewayCommand {
             )
             if body.leased > 0 {
                 said.warn(
-                    "\(Consequences.text(body.leased)) that it has leased will not be tried again"
+                    "\(quantity(body.leased)) that it has leased will not be tried again"
                 )
             }
             if body.discarded > body.leased {
@@ -144,10 +144,10 @@ struct ForgetConsumerCommand: GatewayCommand {
             said.warn("this gives up \(discarded) that \(body.name) has not acknowledged")
         }
         if body.kept > 0 {
-            said.note("the inbox keeps \(Consequences.text(body.kept, "unread durable message"))")
+            said.note("the inbox keeps \(quantity(body.kept, "unread durable message"))")
         }
         if body.repeated > 0 {
-            let messages = Consequences.text(body.repeated)
+            let messages = quantity(body.repeated)
             said.warn("a later consumer of this name will get \(messages) again")
         }
     }

@@ -166,14 +166,14 @@ struct RetryCommand: GatewayCommand {
             session.console.complain(range.absence(at: name))
             return .no
         }
-        session.console.write("retried \(Consequences.text(result.done, "dead letter"))\n")
+        session.console.write("retried \(quantity(result.done, "dead letter"))\n")
         guard result.left > 0 else { return .done }
         let consumers = try? client.ask("/consumers", for: ConsumersBody.self).body.consumers
         let reason =
             consumers?.contains { $0.name == name } == false
             ? "the consumer was deleted; start its worker, and try again"
             : "the inbox is full, or the consumer has other topics now; see pingctl status"
-        session.console.complain("\(Consequences.text(result.left, "dead letter")) left: \(reason)")
+        session.console.complain("\(quantity(result.left, "dead letter")) left: \(reason)")
         return result.done > 0 ? .partly : .no
     }
 }
@@ -240,13 +240,13 @@ struct DiscardCommand: GatewayCommand {
             return .no
         }
         var before = Consequences()
-        before.warn("this deletes \(Consequences.text(found.left, "dead letter")) of \(consumer)")
+        before.warn("this deletes \(quantity(found.left, "dead letter")) of \(consumer)")
         if let status = consent.stop(before: before, of: consumer, in: session) { return status }
         // Letters that have come since the question stay.
         var counted = range
         counted.through = found.through
         let result = try counted.finish(client, "/messages/discard", for: consumer)
-        session.console.write("discarded \(Consequences.text(result.done, "dead letter"))\n")
+        session.console.write("discarded \(quantity(result.done, "dead letter"))\n")
         return result.left == 0 ? .done : .partly
     }
 }

@@ -75,7 +75,7 @@ struct FindingReport {
     static func count(_ findings: [FindingBody]) -> String {
         let counts = ["error", "warning", "note"].compactMap { severity -> String? in
             let count = findings.count { $0.severity == severity }
-            return count == 0 ? nil : "\(count) \(severity)\(count == 1 ? "" : "s")"
+            return count == 0 ? nil : quantity(count, severity)
         }
         return counts.joined(separator: ", ")
     }

@@ -100,11 +100,11 @@ struct ForgetCommand: NodeCommand {
     private static func describe(_ body: ForgetPreviewBody, in said: inout Consequences) {
         for outbox in body.outboxes {
             if outbox.cancelled > 0 {
-                let messages = Consequences.text(outbox.cancelled, "durable message")
+                let messages = quantity(outbox.cancelled, "durable message")
                 said.warn("this deletes \(messages) for \(body.name) at \(outbox.node)")
             }
             if outbox.kept > 0 {
-                let messages = Consequences.text(outbox.kept)
+                let messages = quantity(outbox.kept)
                 said.note("\(outbox.node) keeps \(messages) for the next owner of the key")
             }
         }

@@ -88,9 +88,9 @@ extension StrandedBody {
     /// `nil` if nothing is stranded.
     fileprivate var sentence: String? {
         let parts = [
-            (inbox, Consequences.text(inbox) + " for its readers"),
-            (deadLetters, Consequences.text(deadLetters, "dead letter")),
-            (outbox, Consequences.text(outbox) + " for other members"),
+            (inbox, quantity(inbox) + " for its readers"),
+            (deadLetters, quantity(deadLetters, "dead letter")),
+            (outbox, quantity(outbox) + " for other members"),
         ].filter { $0.0 > 0 }.map(\.1)
         guard !parts.isEmpty else { return nil }
         return "only this node's disk has \(parts.joined(separator: ", ")); keep its data "

@@ -95,9 +95,9 @@ struct Consequences {
         warn(sentence)
         isKnown = false
     }
+}
 
-    /// `1 message`, `2 dead letters`.
-    static func text(_ count: Int, _ noun: String = "message") -> String {
-        "\(count) \(noun)\(count == 1 ? "" : "s")"
-    }
+/// A number with its noun: `1 message`, `2 dead letters`.
+func quantity(_ count: some BinaryInteger, _ noun: String = "message") -> String {
+    "\(count) \(noun)\(count == 1 ? "" : "s")"
 }
