@@ -7,6 +7,8 @@ package struct StrandedBody: APIBody {
     package var deadLetters: Int
     /// Copies of durable messages that wait for their recipient.
     package var outbox: Int
+    /// Jobs of queues that no other member has, or could take; `nil` from a node without queues.
+    package var jobs: Int?
 
     package init(inbox: Int, deadLetters: Int, outbox: Int) {
         self.inbox = inbox
