@@ -55,13 +55,43 @@ struct OutboxTests {
         #expect(journal.statistics.outboxBytes == 0)
         let rows = JournalOperation<Int>.reading { journal throws(StorageFailure) in
             try journal.connection.rows(
-                "SELECT 1 FROM number WHERE instr(name, ?)",
+                "SELECT 1 FROM outbox WHERE instr(choice, ?)",
                 [.name("ключ")]
             )
             .count
         }
         #expect(try await journal.perform(rows) == 0)
         await journal.close()
+    }
+
+    @Test func `the messages that follow their key are counted without reading them`() async throws
+    {
+        try await folder.once { journal async throws in
+            func post(_ count: Int, following: String?) async throws {
+                let post = OutboxPost(
+                    [1],
+                    to: ["b"],
+                    as: "m",
+                    ttl: .seconds(9),
+                    following: following
+                )
+                _ = try await journal.perform(.post(Array(repeating: post, count: count)))
+            }
+            func following(_ name: String) async throws -> Amount {
+                try await journal.perform(.following(for: name))
+            }
+            try await post(3, following: "k")
+            #expect(try await following("b") == Amount(messages: 3, bytes: 3 * 67))
+            let few = try await journal.steps { _ = try await following("b") }
+            try await post(100, following: nil)
+            try await post(100, following: "k")
+            #expect(try await journal.steps { _ = try await following("b") } == few)
+            let first = try await journal.perform(.following(after: 0, limit: 1))
+            _ = try await journal.perform(.move(first.map { OutboxMove($0, to: "cc") }))
+            _ = try await journal.perform(.complete([2, 3, 4], as: .delivered))
+            #expect(try await following("b") == Amount(messages: 100, bytes: 100 * 67))
+            #expect(try await following("cc") == Amount(messages: 1, bytes: 68))
+        }
     }
 
     @Test func `what waits is due after a restart, in order, until it is delivered`() async throws {

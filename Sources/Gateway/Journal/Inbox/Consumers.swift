@@ -151,7 +151,7 @@ struct Consumer: Equatable, Sendable {
 
 extension Consumer {
     private static let columns: String =
-        "id, name, topics, next, leases, waiting, pings, lost, untold, lost_at, idle_since"
+        "id, name, topics, next, leases, waiting, transient, lost, untold, lost_at, idle_since"
 
     static func all(in connection: Connection) throws(StorageFailure) -> [Consumer] {
         try connection.rows("SELECT \(columns) FROM consumer ORDER BY id").map {

@@ -69,27 +69,21 @@ package struct InboxRoom: Equatable, Sendable {
 }
 
 extension InboxRoom {
-    /// The columns of the table `state` that hold a room.
-    static func columns(_ name: String) -> String {
-        ["messages", "bytes", "received", "oldest", "newest", "deleted"]
-            .map { "\(name)_\($0)" }.joined(separator: ", ")
+    /// Reads the columns of the table `state` whose names begin with `prefix`.
+    init(_ row: StateRow, prefix: String) throws(StorageFailure) {
+        messages = try row.count(prefix + "messages")
+        bytes = try row.count(prefix + "bytes")
+        received = try row.number(prefix + "received")
+        oldest = try row.number(prefix + "oldest")
+        newest = try row.number(prefix + "newest")
+        deleted = try row.number(prefix + "deleted")
     }
 
-    /// Reads these columns, beginning at `column`.
-    init(_ row: StoredRow, from column: Int) throws(StorageFailure) {
-        messages = try row.count(column)
-        bytes = try row.count(column + 1)
-        received = try row.number(column + 2)
-        oldest = try row.number(column + 3)
-        newest = try row.number(column + 4)
-        deleted = try row.number(column + 5)
-    }
-
-    /// The values of these columns.
-    var values: [StoredValue] {
+    func fields(prefix: String) -> [StateRow.Field] {
         [
-            .count(messages), .count(bytes), .number(received), .number(oldest), .number(newest),
-            .number(deleted),
+            (prefix + "messages", .count(messages)), (prefix + "bytes", .count(bytes)),
+            (prefix + "received", .number(received)), (prefix + "oldest", .number(oldest)),
+            (prefix + "newest", .number(newest)), (prefix + "deleted", .number(deleted)),
         ]
     }
 }

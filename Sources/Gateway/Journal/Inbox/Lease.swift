@@ -186,7 +186,7 @@ private struct Leasing {
         }
         // Counts rows, but only when a consumer is new or changes its mind, and a small room.
         let row = try journal.connection.row(
-            "SELECT count(*) FROM ping WHERE sequence >= ?",
+            "SELECT count(*) FROM transient WHERE sequence >= ?",
             [.number(consumer.next)]
         )
         journal.state.consumers[index].transient = transient.received - (try row?.number(0) ?? 0)

@@ -40,7 +40,7 @@ struct LeasedRange: Equatable, Sendable {
 extension LeasedRange {
     /// The column `sequence` has the last number.
     fileprivate static let select: String =
-        "SELECT first, sequence, ends, attempt, pings FROM lease WHERE consumer = ?"
+        "SELECT first, sequence, ends, attempt, transient FROM lease WHERE consumer = ?"
 
     fileprivate init(_ row: CurrentRow) throws(StorageFailure) {
         let (first, last) = (try row.number(0), try row.number(1))
@@ -55,7 +55,7 @@ extension JournalTransaction {
     mutating func addLease(_ range: LeasedRange, to index: Int) throws(StorageFailure) {
         try connection.run(
             """
-            INSERT INTO lease (consumer, first, sequence, ends, attempt, pings)
+            INSERT INTO lease (consumer, first, sequence, ends, attempt, transient)
             VALUES (?, ?, ?, ?, ?, ?)
             """,
             [

@@ -49,31 +49,29 @@ package struct Backlog: Equatable, Sendable {
 }
 
 extension Backlog {
-    /// The columns of the table `state` that hold the backlog.
-    static let columns: String = """
-        durable_messages, durable_bytes, owed_messages, owed_bytes, unread, unread_lost, \
-        unread_lost_at, next_place, review_from, former_lost, fetched_messages, fetched_bytes
-        """
-
-    /// Reads these columns, beginning at `column`.
-    init(_ row: StoredRow, from column: Int) throws(StorageFailure) {
-        durable = Amount(messages: try row.count(column), bytes: try row.count(column + 1))
-        others = Amount(messages: try row.count(column + 2), bytes: try row.count(column + 3))
-        (unread, unreadLost) = (try row.count(column + 4), try row.number(column + 5))
-        unreadLostAt = try row.optionalInteger(column + 6)
-        nextPlace = try row.integer(column + 7)
-        reviewFrom = try row.optionalNumber(column + 8)
-        formerConsumersLost = try row.number(column + 9)
-        fetched = Amount(messages: try row.count(column + 10), bytes: try row.count(column + 11))
+    /// Reads the backlog's columns of the table `state`.
+    init(_ row: StateRow) throws(StorageFailure) {
+        durable = try row.amount("durable_messages", "durable_bytes")
+        others = try row.amount("owed_messages", "owed_bytes")
+        fetched = try row.amount("fetched_messages", "fetched_bytes")
+        unread = try row.count("unread")
+        unreadLost = try row.number("unread_lost")
+        unreadLostAt = try row.optionalInteger("unread_lost_at")
+        nextPlace = try row.integer("next_place")
+        reviewFrom = try row.optionalInteger("review_from").map { UInt64(bitPattern: $0) }
+        formerConsumersLost = try row.number("former_lost")
     }
 
-    /// The values of these columns.
-    var values: [StoredValue] {
+    var fields: [StateRow.Field] {
         [
-            .count(durable.messages), .count(durable.bytes), .count(others.messages),
-            .count(others.bytes), .count(unread), .number(unreadLost), .time(unreadLostAt),
-            .integer(nextPlace), .number(reviewFrom), .number(formerConsumersLost),
-            .count(fetched.messages), .count(fetched.bytes),
+            ("durable_messages", .count(durable.messages)),
+            ("durable_bytes", .count(durable.bytes)),
+            ("owed_messages", .count(others.messages)), ("owed_bytes", .count(others.bytes)),
+            ("fetched_messages", .count(fetched.messages)),
+            ("fetched_bytes", .count(fetched.bytes)),
+            ("unread", .count(unread)), ("unread_lost", .number(unreadLost)),
+            ("unread_lost_at", .time(unreadLostAt)), ("next_place", .integer(nextPlace)),
+            ("review_from", .number(reviewFrom)), ("former_lost", .number(formerConsumersLost)),
         ]
     }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The transient messages of the inbox, a row each in the table `ping`.
+/// The transient messages of the inbox, a row each in the table `transient`.
 ///
 /// They have room of their own, and are owed to no reader: the oldest are deleted first.
 extension JournalTransaction {
     private static let insertion: Insertion = Insertion(
-        into: "ping",
+        into: "transient",
         columns: "sequence, size, received, sender, carrier, payload",
         row: "(?, ?, ?, ?, ?, ?)"
     )
@@ -29,7 +29,7 @@ extension JournalTransaction {
         var page = PageBuilder(size, next: state.inboxNext)
         try connection.each(
             """
-            SELECT sequence, received, sender, carrier, payload FROM ping
+            SELECT sequence, received, sender, carrier, payload FROM transient
             WHERE sequence >= ? ORDER BY sequence
             """,
             [.number(first)]
@@ -41,14 +41,14 @@ extension JournalTransaction {
     }
 
     func hasTransient(_ number: UInt64) throws(StorageFailure) -> Bool {
-        try connection.row("SELECT 1 FROM ping WHERE sequence = ?", [.number(number)]) != nil
+        try connection.row("SELECT 1 FROM transient WHERE sequence = ?", [.number(number)]) != nil
     }
 
     /// Deletes the oldest transient messages while they are above their limits.
     mutating func trimTransient() throws(StorageFailure) {
         var (room, limit) = (state.transient, limits.transient)
         guard room.amount.exceeds(limit) else { return }
-        try connection.scan("SELECT sequence, size FROM ping ORDER BY sequence") {
+        try connection.scan("SELECT sequence, size FROM transient ORDER BY sequence") {
             row throws(StorageFailure) in
             let sequence = try row.number(0)
             guard room.amount.exceeds(limit) else {
@@ -58,7 +58,7 @@ extension JournalTransaction {
             room.remove(Amount(messages: 1, bytes: try row.count(1)), through: sequence)
             return true
         }
-        try connection.run("DELETE FROM ping WHERE sequence <= ?", [.number(room.deleted)])
+        try connection.run("DELETE FROM transient WHERE sequence <= ?", [.number(room.deleted)])
         state.transient = room
     }
 }

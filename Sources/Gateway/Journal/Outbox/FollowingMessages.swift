@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TextForms
-
 /// A waiting message of the outbox that may get another recipient.
 ///
-/// Its choice of a recipient is a row of the table `number`, whose name has the message's number
-/// and the choice.
+/// The column `outbox.choice` has its choice of a recipient, for as long as the message waits.
 package struct FollowingMessage: Equatable, Sendable {
     package let number: UInt64
     /// The identifier under which the message was posted.
@@ -13,20 +10,6 @@ package struct FollowingMessage: Equatable, Sendable {
     package let recipient: String
     /// See `OutboxPost.following`.
     package let choice: String
-
-    private static let prefix: String = "outbox follows "
-
-    /// Is true of a row of the table `outbox` that has a choice.
-    static let condition: String = """
-        EXISTS (SELECT 1 FROM number AS n
-        WHERE n.name >= CAST(printf('\(prefix)%016x', outbox.number) AS BLOB)
-        AND n.name < CAST(printf('\(prefix)%016x', outbox.number + 1) AS BLOB))
-        """
-
-    /// The name of a message's row without the choice; names sort like numbers.
-    fileprivate static func row(_ number: UInt64) -> String {
-        prefix + number.hexadecimal(digits: 16)
-    }
 }
 
 /// Another recipient for a waiting message.
@@ -45,17 +28,12 @@ extension JournalOperation {
     package static func following(after number: UInt64, limit: Int) -> Self
     where Answer == [FollowingMessage] {
         .reading { journal throws(StorageFailure) in
-            let first = FollowingMessage.row(number + 1)
             let rows = try journal.connection.rows(
                 """
-                SELECT o.number, o.message, o.recipient, substr(n.name, ?)
-                FROM number AS n CROSS JOIN outbox AS o ON o.number = n.next
-                WHERE n.name >= ? AND n.name < ? AND o.fate = 0 ORDER BY n.name LIMIT ?
+                SELECT number, message, recipient, choice FROM outbox INDEXED BY outbox_choice
+                WHERE choice IS NOT NULL AND number > ? ORDER BY number LIMIT ?
                 """,
-                [
-                    .count(first.utf8.count + 1), .name(first), .name(FollowingMessage.row(.max)),
-                    .count(max(0, limit)),
-                ]
+                [.number(number), .count(max(0, limit))]
             )
             return try rows.map { row throws(StorageFailure) in
                 FollowingMessage(
@@ -70,16 +48,7 @@ extension JournalOperation {
 
     /// Returns how much of what waits for a recipient has a choice.
     package static func following(for recipient: String) -> Self where Answer == Amount {
-        .reading { journal throws(StorageFailure) in
-            let row = try journal.connection.row(
-                """
-                SELECT count(*), ifnull(sum(size), 0) FROM outbox
-                WHERE recipient = ? AND fate = 0 AND \(FollowingMessage.condition)
-                """,
-                [.name(recipient)]
-            )
-            return Amount(messages: try row?.count(0) ?? 0, bytes: try row?.count(1) ?? 0)
-        }
+        .reading { journal throws(StorageFailure) in try journal.held(for: recipient).following }
     }
 
     /// Gives messages other recipients; the answer has those that did wait, with their new numbers.
@@ -109,31 +78,13 @@ extension JournalOperation {
                         [.number(number)]
                     )?.count(0)
                 else { continue }
-                let before = Amount(messages: 1, bytes: size - growth)
-                try journal.count(.zero - before, for: move.message.recipient)
-                try journal.count(Amount(messages: 1, bytes: size), for: move.recipient)
-                try journal.forgetChoices(of: former...former)
-                try journal.keep(choice: move.message.choice, of: number)
+                let before = WaitingAmount(oneOf: size - growth, isFollowing: true)
+                try journal.count(-before, for: move.message.recipient)
+                try journal.count(.init(oneOf: size, isFollowing: true), for: move.recipient)
                 journal.state.outboxNext += 1
                 moved.append((move, number))
             }
             return moved
         }
-    }
-}
-
-extension JournalTransaction {
-    func keep(choice: String, of number: UInt64) throws(StorageFailure) {
-        try connection.setNumber(FollowingMessage.row(number) + choice, to: number)
-    }
-
-    func forgetChoices(of numbers: ClosedRange<UInt64>) throws(StorageFailure) {
-        try connection.run(
-            "DELETE FROM number WHERE name >= ? AND name < ?",
-            [
-                .name(FollowingMessage.row(numbers.lowerBound)),
-                .name(FollowingMessage.row(numbers.upperBound + 1)),
-            ]
-        )
     }
 }

@@ -13,13 +13,14 @@ extension JournalOperation {
     where Answer == OutboxAnswer {
         let amounts = OutboxPost.amounts(of: posts).map { (name: $0.text, amount: $1) }
             .sorted { $0.name < $1.name }
-        let bytes = amounts.reduce(0) { $0 + $1.amount.bytes }
+        let bytes = amounts.reduce(0) { $0 + $1.amount.all.bytes }
         return .writing(bytes: bytes, isAdding: true) { journal throws(StorageFailure) in
             let all = journal.state.outbox
             let share = journal.limits.outboxShare(whileHolding: all)
             var (refused, total): (Set<String>, Amount) = ([], all)
-            for (name, amount) in amounts {
-                let held = try journal.held(for: name)
+            for (name, waiting) in amounts {
+                let amount = waiting.all
+                let held = try journal.held(for: name).all
                 if !(held + amount).exceeds(share), !(total + amount).exceeds(journal.limits.outbox)
                 {
                     total += amount
@@ -150,7 +151,7 @@ extension JournalOperation {
             let copies = try journal.complete(
                 """
                 recipient = ? AND fate = 0 AND number >= ? AND number < ?
-                \(sparesFollowing ? "AND NOT " + FollowingMessage.condition : "")
+                \(sparesFollowing ? "AND choice IS NULL" : "")
                 ORDER BY number LIMIT ?
                 """,
                 [
@@ -200,9 +201,9 @@ extension JournalTransaction {
         into: "outbox",
         columns: """
             number, size, recipient, message, ends, attempts, due, fate, bytes, payload, topic, \
-            posted
+            posted, choice
             """,
-        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?)"
+        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?, ?)"
     )
 
     /// Inserts a row for each copy, with the next numbers.
@@ -232,11 +233,8 @@ extension JournalTransaction {
             parameters.add(bytes: isRefused ? [] : post.payload)
             parameters.add(name: post.topic)
             parameters.add(integer: now)
+            parameters.add(name: post.following)
             number += 1
-        }
-        for (offset, copy) in copies.enumerated() {
-            guard let choice = posts[copy.post].following else { continue }
-            try keep(choice: choice, of: state.outboxNext + UInt64(offset))
         }
         state.outboxNext = number
         return failed
@@ -262,31 +260,33 @@ extension JournalTransaction {
         as status: OutboxStatus
     ) throws(StorageFailure) -> [UInt64] {
         guard status != .waiting else { return [] }
-        var (completed, freed): ([UInt64], [RecipientName: Amount]) = ([], [:])
+        var (completed, freed): ([UInt64], [RecipientName: WaitingAmount]) = ([], [:])
         for run in numbers.runs {
             let bounds: [StoredValue] = [.number(run.lowerBound), .number(run.upperBound)]
             try connection.scan(
                 """
-                SELECT number, size, recipient FROM outbox
+                SELECT number, size, recipient, choice IS NOT NULL FROM outbox
                 WHERE number BETWEEN ? AND ? AND +fate = 0
                 """,
                 bounds
             ) { row throws(StorageFailure) in
                 completed.append(try row.number(0))
-                let amount = Amount(messages: 1, bytes: try row.count(1))
-                freed[RecipientName(try row.name(2)), default: .zero] += amount
+                let amount = WaitingAmount(
+                    oneOf: try row.count(1),
+                    isFollowing: try row.count(3) == 1
+                )
+                freed[RecipientName(try row.name(2)), default: WaitingAmount()] += amount
                 return true
             }
             try connection.run(
                 """
-                UPDATE OR FAIL outbox SET fate = ?, payload = x''
+                UPDATE OR FAIL outbox SET fate = ?, payload = x'', choice = NULL
                 WHERE number BETWEEN ? AND ? AND +fate = 0
                 """,
                 [.count(status.rawValue)] + bounds
             )
-            try forgetChoices(of: run)
         }
-        for (name, amount) in freed { try count(.zero - amount, for: name.text) }
+        for (name, amount) in freed { try count(-amount, for: name.text) }
         state.outboxFates += completed.count
         guard state.outboxFates > limits.outboxFates else { return completed }
         // The index passes over older messages that still wait, however many there are.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TextForms
-
 /// The identity under which a message of the outbox is sent.
 ///
 /// A recipient knows the highest number that it has had under an identity, and takes what is not
@@ -47,18 +45,16 @@ extension JournalOperation {
     }
 }
 
+/// The table `outbox_identity` has the former identities; each `ends` before a message's number.
 extension JournalTransaction {
     /// Begins a new identity with message `number`.
     mutating func renewIdentity(from number: UInt64, random: UInt64) throws(StorageFailure) {
         let former = try identity(of: number).identity
-        try connection.run(
-            "DELETE FROM number WHERE name > ? AND name <= ?",
-            [Self.name(before: number), Self.name(before: .max)]
-        )
+        try connection.run("DELETE FROM outbox_identity WHERE ends > ?", [.number(number)])
         // If an identity ends here already, no message has had the one after it.
         try connection.run(
-            "INSERT OR IGNORE INTO number (name, next) VALUES (?, ?)",
-            [Self.name(before: number), .number(former)]
+            "INSERT OR IGNORE INTO outbox_identity (ends, identity) VALUES (?, ?)",
+            [.number(number), .number(former)]
         )
         state.identity = OutboxIdentity.make(
             journal: state.inboxFirst,
@@ -69,8 +65,8 @@ extension JournalTransaction {
             "SELECT number FROM outbox WHERE fate = 0 ORDER BY number LIMIT 1"
         )
         try connection.run(
-            "DELETE FROM number WHERE name > ? AND name <= ?",
-            [Self.name(before: 0), Self.name(before: try oldest?.number(0) ?? .max)]
+            "DELETE FROM outbox_identity WHERE ends <= ?",
+            [.integer(try oldest?.integer(0) ?? .max)]
         )
     }
 
@@ -79,21 +75,10 @@ extension JournalTransaction {
         of number: UInt64
     ) throws(StorageFailure) -> (identity: UInt64, end: UInt64) {
         let row = try connection.row(
-            "SELECT next, name FROM number WHERE name > ? AND name <= ? ORDER BY name LIMIT 1",
-            [Self.name(before: number), Self.name(before: .max)]
+            "SELECT identity, ends FROM outbox_identity WHERE ends > ? ORDER BY ends LIMIT 1",
+            [.number(number)]
         )
         guard let row else { return (state.identity, .max) }
-        guard let end = UInt64(try row.name(1).dropFirst(Self.namePrefix.count), radix: 16) else {
-            throw .malformed("an identity of the outbox has no end")
-        }
-        return (try row.number(0), end)
-    }
-
-    private static let namePrefix = "outbox before "
-
-    /// The name of the identity that ends before a message, in the table `number`.
-    private static func name(before number: UInt64) -> StoredValue {
-        // Of the same length, so that names sort like numbers.
-        return .name(namePrefix + number.hexadecimal(digits: 16))
+        return (try row.number(0), try row.number(1))
     }
 }

@@ -31,12 +31,15 @@ package struct OutboxPost: Equatable, Sendable {
     }
 
     /// The copies of these messages for each recipient.
-    static func amounts(of posts: [OutboxPost]) -> [RecipientName: Amount] {
-        var amounts: [RecipientName: Amount] = [:]
+    static func amounts(of posts: [OutboxPost]) -> [RecipientName: WaitingAmount] {
+        var amounts: [RecipientName: WaitingAmount] = [:]
         for post in posts {
             for name in post.recipients {
-                let copy = Amount(messages: 1, bytes: post.size(for: name))
-                amounts[RecipientName(name), default: .zero] += copy
+                let copy = WaitingAmount(
+                    oneOf: post.size(for: name),
+                    isFollowing: post.following != nil
+                )
+                amounts[RecipientName(name), default: WaitingAmount()] += copy
             }
         }
         return amounts

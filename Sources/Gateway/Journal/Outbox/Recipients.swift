@@ -51,25 +51,59 @@ struct RecipientName: Hashable, Sendable {
     static func == (a: RecipientName, b: RecipientName) -> Bool { a.text.hasSameBytes(as: b.text) }
 }
 
+/// Messages that wait in the outbox, or a change of them.
+struct WaitingAmount: Sendable {
+    var all = Amount.zero
+    /// The part of `all` that may get another recipient (`FollowingMessage`).
+    var following = Amount.zero
+
+    static func += (sum: inout Self, other: Self) {
+        sum.all += other.all
+        sum.following += other.following
+    }
+
+    static prefix func - (amount: Self) -> Self {
+        Self(all: .zero - amount.all, following: .zero - amount.following)
+    }
+}
+
+extension WaitingAmount {
+    /// One message of this size.
+    init(oneOf bytes: Int, isFollowing: Bool) {
+        let message = Amount(messages: 1, bytes: bytes)
+        self.init(all: message, following: isFollowing ? message : .zero)
+    }
+}
+
 extension JournalTransaction {
-    func held(for recipient: String) throws(StorageFailure) -> Amount {
+    private static let amounts = "messages, bytes, following_messages, following_bytes"
+
+    func held(for recipient: String) throws(StorageFailure) -> WaitingAmount {
         let row = try connection.row(
-            "SELECT messages, bytes FROM recipient WHERE name = ?",
+            "SELECT \(Self.amounts) FROM recipient WHERE name = ?",
             [.name(recipient)]
         )
-        return Amount(messages: try row?.count(0) ?? 0, bytes: try row?.count(1) ?? 0)
+        guard let row else { return WaitingAmount() }
+        return WaitingAmount(
+            all: Amount(messages: try row.count(0), bytes: try row.count(1)),
+            following: Amount(messages: try row.count(2), bytes: try row.count(3))
+        )
     }
 
     /// Counts that more waits for a recipient, or less.
-    mutating func count(_ change: Amount, for recipient: String) throws(StorageFailure) {
-        state.outbox += change
-        let held = try held(for: recipient) + change
-        guard held.messages > 0 else {
+    mutating func count(_ change: WaitingAmount, for recipient: String) throws(StorageFailure) {
+        state.outbox += change.all
+        var held = try held(for: recipient)
+        held += change
+        guard held.all.messages > 0 else {
             return try connection.run("DELETE FROM recipient WHERE name = ?", [.name(recipient)])
         }
         try connection.run(
-            "INSERT OR REPLACE INTO recipient (name, messages, bytes) VALUES (?, ?, ?)",
-            [.name(recipient), .count(held.messages), .count(held.bytes)]
+            "INSERT OR REPLACE INTO recipient (name, \(Self.amounts)) VALUES (?, ?, ?, ?, ?)",
+            [
+                .name(recipient), .count(held.all.messages), .count(held.all.bytes),
+                .count(held.following.messages), .count(held.following.bytes),
+            ]
         )
     }
 }

@@ -49,44 +49,55 @@ struct JournalState: Equatable, Sendable {
 }
 
 extension JournalState {
-    private static let columns = """
-        identity, time, wall, inbox_first, inbox_next, \
-        outbox_next, outbox_messages, outbox_bytes, outbox_fates, key_next, keys, answer_bytes, \
-        dead_letter_next, dead_letters, dead_letter_bytes, streams, members, \
-        \(InboxRoom.columns("inbox")), \(InboxRoom.columns("ping")), \(Backlog.columns)
-        """
+    private static let columns: [String] =
+        JournalState(identity: 0, firstSequence: 1, wall: 0).fields.map(\.column)
 
-    private static let replacement: String = {
-        let marks = columns.split(separator: ",").map { _ in "?" }.joined(separator: ", ")
-        return "INSERT OR REPLACE INTO state (id, \(columns)) VALUES (1, \(marks))"
-    }()
+    private static let replacement = """
+        INSERT OR REPLACE INTO state (id, \(columns.joined(separator: ", ")))
+        VALUES (1\(String(repeating: ", ?", count: columns.count)))
+        """
 
     /// Reads the state from the database.
     init(_ connection: Connection) throws(StorageFailure) {
-        guard let row = try connection.row("SELECT \(Self.columns) FROM state WHERE id = 1") else {
-            throw .malformed("the table state has no row")
-        }
+        let row = try StateRow(connection, columns: Self.columns)
         self.init(
-            identity: try row.number(0),
-            firstSequence: try row.number(3),
-            wall: try row.integer(2)
+            identity: try row.number("identity"),
+            firstSequence: try row.number("inbox_first"),
+            wall: try row.integer("wall")
         )
-        clock = JournalClock(time: try row.integer(1), wall: try row.integer(2))
-        inboxNext = try row.number(4)
-        outboxNext = try row.number(5)
-        outbox = Amount(messages: try row.count(6), bytes: try row.count(7))
-        outboxFates = try row.count(8)
-        keyNext = try row.number(9)
-        keys = try row.count(10)
-        answerBytes = try row.count(11)
-        deadLetterNext = try row.number(12)
-        deadLetters = Amount(messages: try row.count(13), bytes: try row.count(14))
-        streams = try row.count(15)
-        members = try row.count(16)
-        messages = try InboxRoom(row, from: 17)
-        transient = try InboxRoom(row, from: 23)
-        backlog = try Backlog(row, from: 29)
+        clock = JournalClock(time: try row.integer("time"), wall: try row.integer("wall"))
+        inboxNext = try row.number("inbox_next")
+        outboxNext = try row.number("outbox_next")
+        outbox = try row.amount("outbox_messages", "outbox_bytes")
+        outboxFates = try row.count("outbox_fates")
+        keyNext = try row.number("key_next")
+        keys = try row.count("keys")
+        answerBytes = try row.count("answer_bytes")
+        deadLetterNext = try row.number("dead_letter_next")
+        deadLetters = try row.amount("dead_letters", "dead_letter_bytes")
+        streams = try row.count("streams")
+        members = try row.count("members")
+        messages = try InboxRoom(row, prefix: "inbox_")
+        transient = try InboxRoom(row, prefix: "transient_")
+        backlog = try Backlog(row)
         consumers = try Consumer.all(in: connection)
+    }
+
+    private var fields: [StateRow.Field] {
+        let own: [StateRow.Field] = [
+            ("identity", .number(identity)), ("time", .integer(clock.time)),
+            ("wall", .integer(clock.wall)), ("inbox_first", .number(inboxFirst)),
+            ("inbox_next", .number(inboxNext)), ("outbox_next", .number(outboxNext)),
+            ("outbox_messages", .count(outbox.messages)), ("outbox_bytes", .count(outbox.bytes)),
+            ("outbox_fates", .count(outboxFates)), ("key_next", .number(keyNext)),
+            ("keys", .count(keys)), ("answer_bytes", .count(answerBytes)),
+            ("dead_letter_next", .number(deadLetterNext)),
+            ("dead_letters", .count(deadLetters.messages)),
+            ("dead_letter_bytes", .count(deadLetters.bytes)),
+            ("streams", .count(streams)), ("members", .count(members)),
+        ]
+        return own + messages.fields(prefix: "inbox_") + transient.fields(prefix: "transient_")
+            + backlog.fields
     }
 
     /// - `saved`: the consumers as the file has them.
@@ -95,16 +106,48 @@ extension JournalState {
         where index >= saved.count || saved[index] != consumer {
             try consumer.save(connection)
         }
-        try connection.run(
-            Self.replacement,
-            [
-                .number(identity), .integer(clock.time), .integer(clock.wall),
-                .number(inboxFirst), .number(inboxNext), .number(outboxNext),
-                .count(outbox.messages),
-                .count(outbox.bytes), .count(outboxFates), .number(keyNext), .count(keys),
-                .count(answerBytes), .number(deadLetterNext), .count(deadLetters.messages),
-                .count(deadLetters.bytes), .count(streams), .count(members),
-            ] + messages.values + transient.values + backlog.values
-        )
+        try connection.run(Self.replacement, fields.map(\.value))
+    }
+}
+
+/// The row of the table `state`, whose columns are read by their names.
+struct StateRow {
+    typealias Field = (column: String, value: StoredValue)
+
+    private let columns: [String]
+    private let row: StoredRow
+
+    fileprivate init(_ connection: Connection, columns: [String]) throws(StorageFailure) {
+        let query = "SELECT \(columns.joined(separator: ", ")) FROM state WHERE id = 1"
+        guard let row = try connection.row(query) else {
+            throw .malformed("the table state has no row")
+        }
+        self.columns = columns
+        self.row = row
+    }
+
+    func integer(_ column: String) throws(StorageFailure) -> Int64 {
+        try row.integer(index(of: column))
+    }
+
+    func optionalInteger(_ column: String) throws(StorageFailure) -> Int64? {
+        try row.optionalInteger(index(of: column))
+    }
+
+    func count(_ column: String) throws(StorageFailure) -> Int { try row.count(index(of: column)) }
+
+    func number(_ column: String) throws(StorageFailure) -> UInt64 {
+        try row.number(index(of: column))
+    }
+
+    func amount(_ messages: String, _ bytes: String) throws(StorageFailure) -> Amount {
+        Amount(messages: try count(messages), bytes: try count(bytes))
+    }
+
+    private func index(of column: String) throws(StorageFailure) -> Int {
+        guard let index = columns.firstIndex(of: column) else {
+            throw .malformed("the table state has no column \(column)")
+        }
+        return index
     }
 }

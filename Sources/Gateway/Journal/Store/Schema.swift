@@ -7,7 +7,7 @@ enum Schema {
     /// The version that this program writes (`PRAGMA user_version`).
     static var version: Int { steps.count }
 
-    private static let steps = [
+    private static let steps: [String] = [
         """
         CREATE TABLE state (
             id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -172,10 +172,10 @@ enum Schema {
             PRIMARY KEY (service, id)
         ) STRICT;
         """,
-    ]
-
-    /// Tables that need no new version: earlier releases open a journal that has them.
-    private static let additions: String = """
+        // Gives marks of events, former identities and choices of recipients their own tables and
+        // columns; format 5 has them in the names of `number`. Some journals of format 5 have the
+        // first three tables already.
+        """
         CREATE TABLE IF NOT EXISTS owner (
             id INTEGER PRIMARY KEY CHECK (id = 1), member BLOB NOT NULL, file_created INTEGER
         ) STRICT;
@@ -188,7 +188,53 @@ enum Schema {
             noticed INTEGER NOT NULL, written INTEGER NOT NULL, inbox_next INTEGER NOT NULL,
             inbox INTEGER NOT NULL, outbox INTEGER NOT NULL
         ) STRICT;
-        """
+
+        CREATE TABLE event_mark (
+            sender BLOB PRIMARY KEY, outbox INTEGER NOT NULL, highest INTEGER NOT NULL
+        ) STRICT, WITHOUT ROWID;
+        INSERT INTO event_mark SELECT sender, max(outbox), max(highest) FROM (
+            SELECT substr(name, 22) AS sender, next AS outbox, NULL AS highest FROM number
+                WHERE substr(name, 1, 21) = CAST('events sender outbox ' AS BLOB)
+            UNION ALL SELECT substr(name, 23), NULL, next FROM number
+                WHERE substr(name, 1, 22) = CAST('events sender highest ' AS BLOB)
+        ) GROUP BY sender HAVING count(*) = 2;
+
+        CREATE TABLE outbox_identity (ends INTEGER PRIMARY KEY, identity INTEGER NOT NULL) STRICT;
+        WITH RECURSIVE hexadecimal (digits, value, identity) AS (
+            SELECT CAST(substr(name, 15) AS TEXT), 0, next FROM number
+                WHERE substr(name, 1, 14) = CAST('outbox before ' AS BLOB)
+            UNION ALL SELECT substr(digits, 2),
+                (value << 4) + instr('123456789abcdef', substr(digits, 1, 1)), identity
+                FROM hexadecimal WHERE digits <> ''
+        ) INSERT INTO outbox_identity SELECT value, identity FROM hexadecimal WHERE digits = '';
+
+        ALTER TABLE outbox ADD COLUMN choice BLOB;
+        UPDATE outbox SET choice = substr(n.name, 32) FROM number AS n
+            WHERE substr(n.name, 1, 15) = CAST('outbox follows ' AS BLOB)
+            AND outbox.number = n.next AND +fate = 0;
+        CREATE INDEX outbox_choice ON outbox (number) WHERE choice IS NOT NULL;
+        ALTER TABLE recipient ADD COLUMN following_messages INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE recipient ADD COLUMN following_bytes INTEGER NOT NULL DEFAULT 0;
+        UPDATE recipient SET following_messages = f.messages, following_bytes = f.bytes FROM (
+            SELECT recipient AS name, count(*) AS messages, sum(size) AS bytes FROM outbox
+            WHERE choice IS NOT NULL GROUP BY recipient
+        ) AS f WHERE f.name = recipient.name;
+        DELETE FROM number WHERE substr(name, 1, 14) IN (
+            CAST('events sender ' AS BLOB), CAST('outbox before ' AS BLOB),
+            CAST('outbox follows' AS BLOB)
+        );
+
+        ALTER TABLE ping RENAME TO transient;
+        ALTER TABLE state RENAME COLUMN ping_messages TO transient_messages;
+        ALTER TABLE state RENAME COLUMN ping_bytes TO transient_bytes;
+        ALTER TABLE state RENAME COLUMN ping_received TO transient_received;
+        ALTER TABLE state RENAME COLUMN ping_oldest TO transient_oldest;
+        ALTER TABLE state RENAME COLUMN ping_newest TO transient_newest;
+        ALTER TABLE state RENAME COLUMN ping_deleted TO transient_deleted;
+        ALTER TABLE consumer RENAME COLUMN pings TO transient;
+        ALTER TABLE lease RENAME COLUMN pings TO transient;
+        """,
+    ]
 
     /// Brings the tables to this program's version, in the caller's transaction.
     ///
@@ -198,7 +244,6 @@ enum Schema {
         from version: Int,
         fresh: JournalState
     ) throws(StorageFailure) {
-        try connection.runAll(additions)
         guard version < steps.count else { return }
         for step in steps[max(0, version)...] { try connection.runAll(step) }
         if version == 0 { try fresh.save(connection) }

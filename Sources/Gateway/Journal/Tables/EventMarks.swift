@@ -2,7 +2,7 @@
 
 /// How far user events have come, so that a restart neither repeats them nor hides their loss.
 ///
-/// The events themselves are not stored. The marks are rows of the table `number`.
+/// The events themselves are not stored. The table `event_mark` has a row for each sender.
 package struct EventMarks: Equatable, Sendable {
     /// How far the events of one run of another member have come.
     package struct Position: Equatable, Sendable {
@@ -26,12 +26,10 @@ package struct EventMarks: Equatable, Sendable {
 
     package init() {}
 
-    /// The names of rows; the last two are followed by the name of a sender.
+    /// The names of the single marks in the table `number`.
     fileprivate enum Row {
         static let serfTime = "events of serf"
         static let outbox = "events outbox"
-        static let senderOutbox = "events sender outbox "
-        static let senderHighest = "events sender highest "
     }
 }
 
@@ -44,18 +42,12 @@ extension JournalOperation {
             var marks = EventMarks()
             marks.nextSerfTime = try journal.connection.number(Row.serfTime)
             marks.unfinishedOutbox = try journal.connection.number(Row.outbox)
-            let rows = try journal.connection.rows(
-                "SELECT substr(name, ?), next FROM number WHERE name >= ? AND name < ?",
-                [
-                    .count(Row.senderOutbox.utf8.count + 1), .name(Row.senderOutbox),
-                    .name(Row.senderOutbox.dropLast() + "!"),
-                ]
-            )
-            for row in rows {
-                let sender = try row.name(0)
-                guard let highest = try journal.connection.number(Row.senderHighest + sender)
-                else { continue }
-                marks.positions[sender] = .init(outbox: try row.number(1), highest: highest)
+            for row in try journal.connection.rows("SELECT sender, outbox, highest FROM event_mark")
+            {
+                marks.positions[try row.name(0)] = .init(
+                    outbox: try row.number(1),
+                    highest: try row.number(2)
+                )
             }
             return marks
         }
@@ -83,16 +75,12 @@ extension JournalOperation {
         at position: EventMarks.Position,
         isOnly: Bool
     ) -> Self where Answer == Void {
-        .writing(bytes: 64 + 2 * sender.utf8.count) { journal throws(StorageFailure) in
-            let connection = journal.connection
-            if isOnly {
-                try connection.run(
-                    "DELETE FROM number WHERE name >= ? AND name < ?",
-                    [.name("events sender "), .name("events sender!")]
-                )
-            }
-            try connection.setNumber(Row.senderOutbox + sender, to: position.outbox)
-            try connection.setNumber(Row.senderHighest + sender, to: position.highest)
+        .writing(bytes: 32 + sender.utf8.count) { journal throws(StorageFailure) in
+            if isOnly { try journal.connection.run("DELETE FROM event_mark") }
+            try journal.connection.run(
+                "INSERT OR REPLACE INTO event_mark (sender, outbox, highest) VALUES (?, ?, ?)",
+                [.name(sender), .number(position.outbox), .number(position.highest)]
+            )
         }
     }
 }
