@@ -109,6 +109,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             "Journal",
             "CLinux",
             "CSQLite",
+            "JobQueue",
             "Reactor",
             "Counting",
             "Determinism",
@@ -137,7 +138,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
-                "Serf", "TextForms", "Wire", "WireSecurity", deque, logging,
+                "Serf", "TextForms", "Wire", "WireSecurity", "JobQueue", deque, logging,
             ]
         ),
         .target(

@@ -209,6 +209,12 @@ package final class Gateway: Sendable {
     /// Refuses further user events, and gives the accepted ones a moment to reach the members.
     package func finishEvents() async { await core.node?.eventsAndQueries.finish() }
 
+    /// Sends workers away, and lets other holders take over this node's queues.
+    package func stopJobs() async { await core.node?.queues.beginStop() }
+
+    /// Ends all work on jobs; call it while the node is still a member.
+    package func retireJobs() async { await core.node?.queues.retire() }
+
     /// Leaves new connections to the next process, if it gets the same socket.
     package func handOver() async { for server in servers { await server.handOver() } }
 

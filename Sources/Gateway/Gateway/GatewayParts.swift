@@ -17,6 +17,8 @@ package struct GatewayParts: Sendable {
     package var proxy: ProxyBackend?
     /// `nil` without a journal.
     package var instances: InstanceStore?
+    /// What the node's metadata says of its disk for jobs; `nil` if it stores none.
+    package var jobTag: JobTag?
     /// Whether `--service-allow` is set, so that requests must not come before the services.
     package var hasServiceRules: Bool = false
     /// `nil` for a node that answers no DNS queries.

@@ -7,7 +7,7 @@ package import Determinism
 /// Only the job's *primary* changes it, and each change raises `version`. Any member may finish it.
 /// docs/internals/job-queue.md has the rules.
 package struct Job: Equatable, Sendable {
-    /// Random, or a hash of the queue and an idempotency key; so no restored disk uses one twice.
+    /// `JobIDs` makes them, so that no restored disk uses one twice.
     package typealias ID = UInt128
 
     package enum State: Int, Sendable {
@@ -15,7 +15,7 @@ package struct Job: Equatable, Sendable {
         case waiting
         /// A worker has it until `due`; can go to `waiting`, `dead`, `done`.
         case leased
-        /// Is out of attempts or time; can go to `waiting`, `done`.
+        /// Has been out of attempts or time since `due`; can go to `waiting`, `done`.
         case dead
         /// Was acknowledged or discarded.
         case done
@@ -44,6 +44,7 @@ package struct Job: Equatable, Sendable {
         in queue: String,
         _ options: JobOptions,
         by primary: String,
+        keepers: [String],
         at now: Instant
     ) {
         self.id = id
@@ -52,7 +53,7 @@ package struct Job: Equatable, Sendable {
         self.primary = primary
         due = now + options.delay
         expiry = due + options.ttl
-        keepers = [primary]
+        self.keepers = keepers
     }
 
     /// Whether this value replaces `other`; all members rank two values alike.
@@ -85,8 +86,8 @@ package struct Job: Equatable, Sendable {
 
     /// Ends a lease that has failed at `time`; without a `delay`, the job pauses by its back-off.
     mutating func fail(at time: Instant, delay: Duration? = nil) {
-        let pause = delay ?? options.pause(after: attempts, of: id)
-        change(to: attempts < options.attempts ? .waiting : .dead, due: time + pause)
+        guard attempts < options.attempts else { return change(to: .dead, due: time) }
+        change(to: .waiting, due: time + (delay ?? options.pause(after: attempts, of: id)))
     }
 
     /// Gives a dead letter all its attempts and its time again.
@@ -107,8 +108,8 @@ package struct Job: Equatable, Sendable {
         version += 1
     }
 
-    /// Makes one of the keepers the primary.
     mutating func pass(to member: String) {
+        if !keepers.contains(member) { keepers = (keepers + [member]).sorted() }
         primary = member
         term += 1
     }
@@ -135,20 +136,5 @@ package struct JobOptions: Equatable, Sendable {
         let half = max(backoff, min(doubled, Self.longestPause)) / 2
         var jitter = SplitMix64(seed: UInt64(truncatingIfNeeded: id ^ id >> 64) &+ UInt64(attempts))
         return half + jitter.part(of: half)
-    }
-}
-
-/// What a worker shows to acknowledge, extend or release a job.
-package struct LeaseToken: Hashable, Sendable {
-    package let job: Job.ID
-    /// See `Job.leases`.
-    package let lease: Int
-    /// The member that has given the lease.
-    package let member: String
-
-    package init(job: Job.ID, lease: Int, member: String) {
-        self.job = job
-        self.lease = lease
-        self.member = member
     }
 }

@@ -12,9 +12,13 @@ package struct JobExchange: Sendable {
     package static let callTimeout: Duration = .seconds(10)
 
     /// The jobs of one call, and of one step through the table.
-    private static let pageSize: Int = 1_000
+    private static let pageSize: Int = JobSyncCall.entryLimit
+    /// The sweep waits while this many records are unsent, or clients' changes would wait for it.
+    private static let sweepLead: Int = 4 * pageSize
     /// A call ends with the payload that reaches this size.
     private static let payloadBytes: Int = 1 << 20
+    /// How long a removal may wait, so that one transaction removes many tombstones.
+    private static let removalSlack: Duration = .seconds(5)
     private static let retryPause: Duration = .seconds(1)
     /// The time between calls to an idle primary; only their failures show that it is unreachable.
     private static let probeInterval: Duration = .seconds(10)
@@ -24,6 +28,7 @@ package struct JobExchange: Sendable {
         /// The call in progress, and the member's run as gossip had it when the call began.
         var call: (jobs: [Job], run: UInt64?)?
         var lastCall: Instant
+        /// Whether that call has failed, or found the member full.
         var hasFailed: Bool = false
     }
 
@@ -51,13 +56,17 @@ package struct JobExchange: Sendable {
     /// What senders, workers and operators may do at this member.
     package var requests: JobRequests { JobRequests(replica: replica) }
 
-    package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
-        if replica.members.update(members, at: now) { beginSweep(at: now) }
+    /// Returns whether the members have changed.
+    @discardableResult
+    package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) -> Bool {
+        guard replica.members.update(members, at: now) else { return false }
+        beginSweep(at: now)
+        return true
     }
 
     /// Whether every member that answers has all changes; a node that stops waits for that.
-    package func isFlushed<Table: JobTable>(in table: Table) throws(Table.Failure) -> Bool {
-        try !table.membersWithUnsent().contains(where: replica.members.answers)
+    package func isFlushed(_ tally: JobTally) -> Bool {
+        !tally.unsent.keys.contains(where: replica.members.takesJobs)
     }
 
     // MARK: Calling
@@ -69,12 +78,16 @@ package struct JobExchange: Sendable {
         if replica.members.nextChange(after: sweptAt) ?? .distantFuture <= now {
             beginSweep(at: now)
         }
-        try continueSweep(in: &table, at: now)
+        if maySweep(table.tally) { try continueSweep(in: &table, at: now) }
         try table.removeTombstones(by: now, limit: Self.pageSize)
-        var deadlines = [try table.nextRemoval(), replica.members.nextChange(after: sweptAt)]
-        if sweep != .over { deadlines.append(now) }
-        let unsent = try table.membersWithUnsent()
-        let wanted = unsent.union(try table.primaries()).subtracting([replica.name])
+        var deadlines = [
+            try table.nextRemoval().map { $0 + Self.removalSlack },
+            replica.members.nextChange(after: sweptAt),
+        ]
+        if maySweep(table.tally) { deadlines.append(now) }
+        let unsent = Set(table.tally.unsent.keys)
+        let wanted = unsent.union(table.tally.primaries.keys).union(replica.members.troubled)
+            .subtracting([replica.name])
         var calls: [(member: String, call: JobSyncCall)] = []
         for member in wanted.sorted() where !replica.members.isAway(member) {
             var peer = peers[member] ?? Peer(lastCall: now)
@@ -87,7 +100,7 @@ package struct JobExchange: Sendable {
                 deadlines.append(peer.lastCall + pause)
                 continue
             }
-            let (call, jobs) = try makeCall(to: member, from: table, at: now)
+            let (call, jobs) = try makeCall(to: member, from: &table, at: now)
             peer.call = (jobs, replica.members.members[member]?.run)
             calls.append((member, call))
         }
@@ -95,9 +108,11 @@ package struct JobExchange: Sendable {
         return calls
     }
 
-    private func makeCall<Table: JobTable>(to member: String, from table: Table, at now: Instant)
-        throws(Table.Failure) -> (JobSyncCall, jobs: [Job])
-    {
+    private func makeCall<Table: JobTable>(
+        to member: String,
+        from table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> (JobSyncCall, jobs: [Job]) {
         var call = JobSyncCall(run: replica.run, calleeRun: replica.members.members[member]?.run)
         var jobs: [Job] = []
         var bytes = 0
@@ -110,7 +125,7 @@ package struct JobExchange: Sendable {
                 .init(job: record.job.moved(from: now, to: .origin), payload: payload)
             )
         }
-        call.primaries = replica.members.newestRuns(of: jobs.map(\.primary))
+        call.primaries = replica.members.newestRuns(of: Set(jobs.lazy.map(\.primary)))
         return (call, jobs)
     }
 
@@ -125,13 +140,16 @@ package struct JobExchange: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> [Job.ID] {
         guard let (jobs, runBefore) = peers[member]?.call else { return [] }
-        peers[member] = Peer(lastCall: now, hasFailed: reply?.answers.count != jobs.count)
+        peers[member] = Peer(lastCall: now, hasFailed: true)
         guard let reply, reply.answers.count == jobs.count else {
             // Jobs that have waited for this answer may go on.
             if replica.members.answers(member) { beginSweep(at: now) }
             replica.members.noteFailure(of: member, at: now)
+            for job in jobs { try place(job.id, in: &table, at: now) }
             return []
         }
+        peers[member]?.hasFailed = reply.isFull
+        replica.members.note(isFull: reply.isFull, of: member)
         hear(from: member, in: reply.run, reply.primaries, at: now)
         // The member has restarted since it replied, perhaps with another disk.
         let run = replica.members.members[member]?.run
@@ -146,6 +164,19 @@ package struct JobExchange: Sendable {
             try table.save(record)
         }
         return copied
+    }
+
+    private mutating func place<Table: JobTable>(
+        _ id: Job.ID,
+        in table: inout Table,
+        at now: Instant
+    )
+        throws(Table.Failure)
+    {
+        guard let former = try table.record(id) else { return }
+        var record = former
+        replica.place(&record, at: now)
+        if record != former { try table.save(record) }
     }
 
     /// Returns what the member that has answered has of the record's job.
@@ -173,15 +204,18 @@ package struct JobExchange: Sendable {
 
     // MARK: Being called
 
+    /// - `isFull`: whether this member has no room for further jobs.
     package mutating func answer<Table: JobTable>(
         _ call: JobSyncCall,
         from member: String,
+        isFull: Bool = false,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> JobSyncReply {
         hear(from: member, in: call.run, call.primaries, at: now)
-        var reply = JobSyncReply(run: replica.run)
-        for entry in call.entries {
+        var reply = JobSyncReply(run: replica.run, isFull: isFull)
+        for var entry in call.entries {
+            if isFull { entry.payload = nil }
             let answer = try store(entry, of: call, from: member, &table, at: now)
             reply.answers.append(answer)
             guard case .newer(let job) = answer else { continue }
@@ -190,7 +224,7 @@ package struct JobExchange: Sendable {
         return reply
     }
 
-    private func store<Table: JobTable>(
+    private mutating func store<Table: JobTable>(
         _ entry: JobSyncCall.Entry,
         of call: JobSyncCall,
         from member: String,
@@ -200,10 +234,11 @@ package struct JobExchange: Sendable {
         let job = entry.job.moved(from: .origin, to: now)
         let known = try table.record(job.id)
         var record = known ?? JobRecord(job)
+        var payload: [UInt8]?
         if known == nil || job.supersedes(record.job) {
             if replica.mustKeep(job), known == nil || record.endedAt != nil {
-                guard let payload = entry.payload else { return .lacking }
-                try table.save(payload: payload, of: job.id)
+                guard entry.payload != nil else { return .lacking }
+                payload = entry.payload
             }
             replica.replace(&record, by: job, at: now)
             // Otherwise members whose tombstones are gone would pass one around for ever.
@@ -217,7 +252,7 @@ package struct JobExchange: Sendable {
         let state: JobRecord.Copy.State = isRecent && !isNewer ? .current : .behind
         replica.note(state, of: (member, call.run), in: &record, at: now)
         replica.place(&record, at: now)
-        try table.save(record)
+        try table.save(record, payload: payload)
         return isNewer ? .newer(record.job.moved(from: now, to: .origin)) : .stored
     }
 
@@ -239,6 +274,11 @@ package struct JobExchange: Sendable {
     private mutating func beginSweep(at now: Instant) {
         sweep = .at(after: nil)
         sweptAt = now
+    }
+
+    private func maySweep(_ tally: JobTally) -> Bool {
+        sweep != .over
+            && !tally.unsent.contains { $1 >= Self.sweepLead && replica.members.takesJobs($0) }
     }
 
     private mutating func continueSweep<Table: JobTable>(in table: inout Table, at now: Instant)

@@ -21,8 +21,13 @@ package struct JobRequests: Sendable {
         package let token: LeaseToken
         /// 1 for the first attempt.
         package let attempt: Int
+        /// See `JobOptions.attempts`.
+        package let attempts: Int
         package let payload: [UInt8]
     }
+
+    /// A lease ends with the payload that reaches this size.
+    package static let leaseBytes: Int = 2 << 20
 
     let replica: Replica
 
@@ -39,14 +44,24 @@ package struct JobRequests: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> Bool {
         guard try table.record(id) == nil else { return false }
-        var job = Job(id, in: queue, options, by: replica.name, at: now)
         let others = replica.members.holders(of: queue).filter { $0 != replica.name }
-        job.keepers = (others + [replica.name]).sorted()
-        var record = JobRecord(job)
+        let keepers = (others + [replica.name]).sorted()
+        var record = JobRecord(
+            Job(id, in: queue, options, by: replica.name, keepers: keepers, at: now)
+        )
         record.copies = others.map { JobRecord.Copy(of: $0, .lacking, ownRun: nil) }
-        try table.save(payload: payload, of: id)
-        try table.save(record)
+        for member in replica.substitute(for: record) {
+            record.job.keep(at: Set(keepers + [member]))
+            record[member] = JobRecord.Copy(of: member, .lacking, ownRun: nil)
+        }
+        try table.save(record, payload: payload)
         return true
+    }
+
+    /// This member, and the primaries whose jobs it may take over.
+    func served(_ tally: JobTally, in queue: String, at now: Instant) -> [String] {
+        Set(tally.queues[queue]?.map(\.primary) ?? []).sorted()
+            .filter { $0 == replica.name || replica.members.isGone($0, at: now) }
     }
 
     /// Leases the jobs that have been due for longest: this member's, and those of a gone primary.
@@ -58,23 +73,27 @@ package struct JobRequests: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> [Leased] {
         var due: [JobRecord] = []
-        for primary in try table.primaries().sorted()
-        where primary == replica.name || replica.members.isGone(primary, at: now) {
+        for primary in served(table.tally, in: queue, at: now) {
             due += try table.due(in: queue, of: primary, by: now, limit: limit)
         }
         var leased: [Leased] = []
-        for former in due.sorted(by: { $0.job.due < $1.job.due }) where leased.count < limit {
+        var bytes = 0
+        for former in due.sorted(by: { $0.job.due < $1.job.due })
+        where leased.count < limit && bytes < Self.leaseBytes {
             var record = former
             if !replica.claim(&record, at: now) {
                 // The sweep after a start may be far from this job, whose turn has come.
                 replica.doubtCopies(of: &record)
             } else if lease(&record, for: duration, at: now) {
                 let job = record.job
+                let payload = try table.payload(job.id) ?? []
+                bytes += payload.count
                 leased.append(
                     Leased(
                         token: LeaseToken(job: job.id, lease: job.leases, member: replica.name),
                         attempt: job.attempts,
-                        payload: try table.payload(job.id) ?? []
+                        attempts: job.options.attempts,
+                        payload: payload
                     )
                 )
             }
@@ -94,19 +113,37 @@ package struct JobRequests: Sendable {
         return isLeased
     }
 
-    /// Finishes a job, also after its lease has ended, and at a member that does not know it yet.
+    /// Finishes a job, also at a member that does not know it yet.
+    ///
+    /// - Returns: `outdated` if the lease was over; the job is finished all the same.
+    @discardableResult
     package func acknowledge<Table: JobTable>(
         _ token: LeaseToken,
         in queue: String,
         _ table: inout Table,
         at now: Instant
-    ) throws(Table.Failure) {
-        var unknown = Job(token.job, in: queue, JobOptions(), by: token.member, at: now)
-        unknown.keepers = Set(replica.members.holders(of: queue) + [token.member]).sorted()
-        var record = try table.record(token.job) ?? JobRecord(unknown)
-        guard record.job.state != .done else { return }
-        replica.change(&record, at: now) { $0.state = .done }
-        try table.save(record)
+    ) throws(Table.Failure) -> Outcome {
+        var record = try table.record(token.job) ?? unknownRecord(of: token, in: queue, at: now)
+        let job = record.job
+        // This member may not have heard of the lease yet, and an acknowledgement may be repeated.
+        let isOver =
+            job.leases > token.lease
+            || job.leases == token.lease && (job.state == .waiting || job.state == .dead)
+        if job.state != .done {
+            replica.change(&record, at: now) { $0.state = .done }
+            try table.save(record)
+        }
+        return isOver ? .outdated : .changed
+    }
+
+    private func unknownRecord(of token: LeaseToken, in queue: String, at now: Instant) -> JobRecord
+    {
+        // The token is a client's text, and a tombstone would wait long for an invented member.
+        let giver = replica.members.members[token.member] == nil ? replica.name : token.member
+        let keepers = Set(replica.members.holders(of: queue) + [giver]).sorted()
+        return JobRecord(
+            Job(token.job, in: queue, JobOptions(), by: giver, keepers: keepers, at: now)
+        )
     }
 
     /// Lets a lease last for `duration` from now on, unless the job was given up or leased again.
@@ -156,7 +193,9 @@ package struct JobRequests: Sendable {
             body(&job)
             return true
         }
-        return outcome ?? (token.member == replica.name ? .later : .ask(token.member))
+        // A job that its last primary does not know is finished, or has gone with that disk.
+        let isUnknown = token.member == replica.name || !replica.members.answers(token.member)
+        return outcome ?? (isUnknown ? .outdated : .ask(token.member))
     }
 
     /// Changes a job as its primary, if `body` returns true; `nil` if the job is not known.

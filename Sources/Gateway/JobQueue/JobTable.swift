@@ -6,7 +6,7 @@ package import Determinism
 package struct JobRecord: Equatable, Sendable {
     /// Another member that has the job, or must get it.
     package struct Copy: Equatable, Sendable {
-        package enum State: Sendable {
+        package enum State: Int, Sendable {
             /// The member must get the payload.
             case lacking
             /// The member must get the job's present value.
@@ -41,50 +41,80 @@ package struct JobRecord: Equatable, Sendable {
 
     /// How long a tombstone outlasts the calls that may still be on their way.
     private static let memory: Duration = .seconds(60)
+    /// How long the tombstone of a job with an idempotency key makes a repeated request harmless.
+    private static let keyMemory: Duration = .seconds(24 * 3_600)
     /// How long a tombstone waits for a member that is away.
     private static let absence: Duration = .seconds(168 * 3_600)
 
     /// When the record is deleted; `nil` unless it is a tombstone.
     package var removal: Instant? {
-        endedAt.map {
-            $0 + (copies.allSatisfy { $0.state == .current } ? Self.memory : Self.absence)
-        }
+        guard let endedAt else { return nil }
+        guard copies.allSatisfy({ $0.state == .current }) else { return endedAt + Self.absence }
+        return endedAt + (remembersKey ? Self.keyMemory : Self.memory)
+    }
+
+    package var remembersKey: Bool { job.state == .done && job.id.hasKey }
+
+    /// Whether a worker may get the job once it is due.
+    package var isScheduled: Bool { endedAt == nil && job.state != .dead }
+
+    /// Whether the member has a copy that is not current.
+    package func isUnsent(to member: String) -> Bool {
+        copies.contains { $0.state != .current && $0.member == member }
     }
 
     subscript(member: String) -> Copy? {
         get { copies.first { $0.member == member } }
         set {
-            copies.removeAll { $0.member == member }
-            if let newValue { copies.append(newValue) }
+            guard let index = copies.firstIndex(where: { $0.member == member }) else {
+                if let newValue { copies.append(newValue) }
+                return
+            }
+            if let newValue { copies[index] = newValue } else { copies.remove(at: index) }
         }
     }
 }
 
 /// The jobs on one member's disk.
 ///
-/// Each call of `JobExchange` is one transaction. The exchange keeps no job in memory, and every
-/// query has a limit or an answer for each member, so a backlog costs only disk.
+/// Each call of `JobExchange` is within one transaction. The exchange keeps no job in memory, and
+/// every query has a limit, so a backlog costs only disk. Reading may fill a cache.
 package protocol JobTable {
     associatedtype Failure: Error
 
-    func record(_ id: Job.ID) throws(Failure) -> JobRecord?
+    /// Counts every record; `save` and `removeTombstones` keep it true.
+    var tally: JobTally { get set }
+
+    mutating func record(_ id: Job.ID) throws(Failure) -> JobRecord?
     func payload(_ id: Job.ID) throws(Failure) -> [UInt8]?
     /// The records above an id, in the order of their ids.
-    func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord]
-    /// The waiting and leased jobs of a primary that are due, the earliest first; no tombstones.
-    func due(in queue: String, of primary: String, by now: Instant, limit: Int) throws(Failure)
+    mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord]
+    /// The scheduled jobs of a primary that are due, the earliest first.
+    mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
+        throws(Failure) -> [JobRecord]
+    /// The first time after `now` at which a scheduled job of a primary is due.
+    func nextDue(in queue: String, of primary: String, after now: Instant) throws(Failure)
+        -> Instant?
+    /// Counts the scheduled jobs of a primary that are not due.
+    func notDue(in queue: String, of primary: String, at now: Instant) throws(Failure)
+        -> (delayed: Int, leased: Int)
+    /// The dead letters above an id, in the order of their ids.
+    mutating func deadLetters(in queue: String, after id: Job.ID?, limit: Int) throws(Failure)
         -> [JobRecord]
-    /// The records with a copy at this member that is not current, the earliest due first.
-    func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord]
-    /// The members for which `unsent` has a record.
-    func membersWithUnsent() throws(Failure) -> Set<String>
-    /// The primaries of the records that are not tombstones.
-    func primaries() throws(Failure) -> Set<String>
+    /// Records with a copy at this member that is not current; new jobs come first.
+    ///
+    /// It may return fewer than there are. Repeated calls return each of them in the end.
+    mutating func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord]
     func nextRemoval() throws(Failure) -> Instant?
 
     /// Inserts or replaces a record; a tombstone loses its payload.
-    mutating func save(_ record: JobRecord) throws(Failure)
-    mutating func save(payload: [UInt8], of id: Job.ID) throws(Failure)
+    ///
+    /// - `payload`: for a record that has none yet.
+    mutating func save(_ record: JobRecord, payload: [UInt8]?) throws(Failure)
     /// Deletes tombstones whose `removal` has come.
     mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure)
+}
+
+extension JobTable {
+    mutating func save(_ record: JobRecord) throws(Failure) { try save(record, payload: nil) }
 }

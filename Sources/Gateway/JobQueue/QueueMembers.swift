@@ -30,8 +30,15 @@ package struct QueueMembers: Sendable {
     /// How long jobs stay with a keeper that is away, so that a restart moves no backlog.
     static let restartTime: Duration = .seconds(60)
 
-    private(set) var members: [String: QueueMember] = [:]
-    private var holding: [String] = []
+    /// Queues whose holders are remembered.
+    private static let rankedLimit: Int = 20_000
+
+    package private(set) var members: [String: QueueMember] = [:]
+    /// The members that hold queues, sorted.
+    package private(set) var holding: [String] = []
+    private var ranked: [String: [String]] = [:]
+    /// The members that have no room for further jobs.
+    private var full: Set<String> = []
     private var awaySince: [String: Instant] = [:]
     private var failingSince: [String: Instant] = [:]
     private var newestRuns: [String: UInt64] = [:]
@@ -40,7 +47,34 @@ package struct QueueMembers: Sendable {
 
     /// The first two owners of the queue's name; clients ask the first.
     package func holders(of queue: String) -> [String] {
-        Ownership(of: queue).ranking(2, of: holding).map { holding[$0] }
+        ranked[queue] ?? Self.owners(of: queue, among: holding)
+    }
+
+    /// The same, remembered for the queue's next job.
+    mutating func rank(_ queue: String) -> [String] {
+        if let holders = ranked[queue] { return holders }
+        let holders = holders(of: queue)
+        if ranked.count >= Self.rankedLimit { ranked = [:] }
+        ranked[queue] = holders
+        return holders
+    }
+
+    /// The members that workers ask: the holders, or without any those that cannot hand over.
+    package func servers(of queue: String) -> [String] {
+        guard holding.isEmpty else { return holders(of: queue) }
+        let draining = members.filter { $0.value.standing == .draining }.keys.sorted()
+        return Self.owners(of: queue, among: draining)
+    }
+
+    /// The best member beside `name` that can be expected to store a job of the queue now.
+    func partner(of name: String, in queue: String) -> String? {
+        func isFit(_ member: String) -> Bool { member != name && takesJobs(member) }
+        return holders(of: queue).first(where: isFit)
+            ?? Self.owners(of: queue, among: holding.filter(isFit)).first
+    }
+
+    private static func owners(of queue: String, among names: [String]) -> [String] {
+        Ownership(of: queue).ranking(2, of: names).map { names[$0] }
     }
 
     /// Takes what gossip says, and returns whether that is news.
@@ -49,16 +83,20 @@ package struct QueueMembers: Sendable {
         guard present != members else { return false }
         for (name, member) in present where member != members[name] {
             failingSince[name] = nil
+            full.remove(name)
             awaySince[name] = member.standing == .away ? awaySince[name] ?? now : nil
             hear([name: member.run])
         }
         members = present
         holding = present.filter { $0.value.standing == .holding }.keys.sorted()
+        ranked = [:]
         awaySince = awaySince.filter { present[$0.key] != nil }
         return true
     }
 
-    mutating func hear(_ runs: [String: UInt64]) { newestRuns.merge(runs, uniquingKeysWith: max) }
+    mutating func hear(_ runs: [String: UInt64]) {
+        for (name, run) in runs where run > newestRuns[name] ?? 0 { newestRuns[name] = run }
+    }
 
     func newestRuns(of names: some Sequence<String>) -> [String: UInt64] {
         names.reduce(into: [:]) { $0[$1] = newestRuns[$1] }
@@ -66,12 +104,23 @@ package struct QueueMembers: Sendable {
 
     mutating func noteAnswer(of name: String) { failingSince[name] = nil }
 
+    mutating func note(isFull: Bool, of name: String) {
+        if isFull { full.insert(name) } else { full.remove(name) }
+    }
+
+    func takesJobs(_ name: String) -> Bool { answers(name) && !full.contains(name) }
+
+    /// The holders that take no jobs; only a call shows that they do so again.
+    var troubled: [String] {
+        full.union(failingSince.keys).filter { members[$0]?.standing == .holding }
+    }
+
     mutating func noteFailure(of name: String, at now: Instant) {
         failingSince[name] = failingSince[name] ?? now
     }
 
     /// Whether gossip has seen the member's newest run end; an unknown member may just have joined.
-    func isAway(_ name: String) -> Bool {
+    package func isAway(_ name: String) -> Bool {
         guard let member = members[name], member.standing == .away else { return false }
         return member.run >= newestRuns[name] ?? 0
     }

@@ -21,10 +21,14 @@ struct Replica: Sendable {
         for index in record.copies.indices where record.copies[index].state == .current {
             record.copies[index].state = .behind
         }
-        for keeper in job.keepers where keeper != name && record[keeper] == nil {
+        addKeepers(to: &record, heardIn: run)
+        record.endedAt = mustKeep(job) ? nil : now
+    }
+
+    private func addKeepers(to record: inout JobRecord, heardIn run: UInt64? = nil) {
+        for keeper in record.job.keepers where keeper != name && record[keeper] == nil {
             record[keeper] = JobRecord.Copy(of: keeper, .behind, ownRun: run)
         }
-        record.endedAt = mustKeep(job) ? nil : now
     }
 
     func change(_ record: inout JobRecord, at now: Instant, _ body: (inout Job) -> Void) {
@@ -49,6 +53,9 @@ struct Replica: Sendable {
 
     /// Has the job offered again to members that were last heard in another run of either side.
     func doubtCopies(of record: inout JobRecord) {
+        // The disk may have been another member's.
+        if record[name] != nil { record[name] = nil }
+        if record.endedAt == nil { addKeepers(to: &record) }
         for (index, copy) in record.copies.enumerated() where copy.state == .current {
             let present = members.members[copy.member]?.run ?? copy.run
             if copy.ownRun != run || copy.run != present { record.copies[index].state = .behind }
@@ -75,21 +82,24 @@ struct Replica: Sendable {
     ///
     /// The holders become keepers first. Once they have the job, the first becomes the primary, and
     /// that one drops the other keepers.
-    func place(_ record: inout JobRecord, at now: Instant) {
-        let holders = members.holders(of: record.job.queue)
-        guard let first = holders.first,
-            !record.job.keepers.contains(where: { members.mayBeRestarting($0, at: now) }),
-            claim(&record, at: now)
-        else { return }
-        let keepers = Set(record.job.keepers)
+    mutating func place(_ record: inout JobRecord, at now: Instant) {
+        guard record.endedAt == nil else { return }
+        let keepers = record.job.keepers
+        let holders = members.rank(record.job.queue)
         func isCurrent(_ member: String) -> Bool {
             member == name || record[member]?.state == .current && record[member]?.ownRun == run
         }
-        if !keepers.isSuperset(of: holders) {
-            change(&record, at: now) { $0.keep(at: keepers.union(holders)) }
-            for holder in holders where !keepers.contains(holder) {
-                record[holder]?.state = .lacking
-            }
+        // A clone has the jobs of its original, and nobody would tell it when they are done.
+        if !keepers.contains(name), keepers.allSatisfy(isCurrent) { return record.endedAt = now }
+        guard let first = holders.first, !awaitsRestart(record, first: first, at: now),
+            claim(&record, at: now)
+        else { return }
+        let missing = (holders + substitute(for: record)).filter {
+            !record.job.keepers.contains($0)
+        }
+        if !missing.isEmpty {
+            change(&record, at: now) { $0.keep(at: Set($0.keepers + missing)) }
+            for member in missing { record[member]?.state = .lacking }
         } else if first != name {
             // A first holder that does not answer would leave the job without a primary.
             guard isCurrent(first), members.answers(first) else { return }
@@ -97,5 +107,24 @@ struct Replica: Sendable {
         } else if keepers.count > 2, holders.count == 2, holders.allSatisfy(isCurrent) {
             change(&record, at: now) { $0.keep(at: Set(holders)) }
         }
+    }
+
+    /// Whether a keeper that has the job may be back soon, while workers can get the job without it.
+    private func awaitsRestart(_ record: JobRecord, first: String, at now: Instant) -> Bool {
+        record.job.keepers.contains(first)
+            && record.job.keepers.contains {
+                members.mayBeRestarting($0, at: now) && record[$0]?.state != .lacking
+            }
+    }
+
+    /// Another member for the second copy, if the keepers that lack the job cannot store it.
+    func substitute(for record: JobRecord) -> [String] {
+        let isStuck = record.copies.allSatisfy {
+            $0.state == .lacking && !members.takesJobs($0.member)
+        }
+        guard isStuck, let partner = members.partner(of: name, in: record.job.queue) else {
+            return []
+        }
+        return [partner]
     }
 }

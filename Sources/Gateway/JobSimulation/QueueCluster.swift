@@ -186,7 +186,9 @@ struct QueueCluster {
             guard let other = self.index(of: member) else { continue }
             send(call, along: Route(from: index, to: other, run: nodes[index].run))
         }
-        if nodes[index].isStopping, exchange.isFlushed(in: nodes[index].disk) { return kill(index) }
+        if nodes[index].isStopping, exchange.isFlushed(nodes[index].disk.tally) {
+            return kill(index)
+        }
         nodes[index].exchange = exchange
         guard let deadline = exchange.nextDeadline.map({ max(now, $0 - skew) }),
             deadline < nodes[index].alarm ?? .distantFuture

@@ -96,7 +96,7 @@ package struct QueueScenario {
         case 1 where cluster.serving.count > 2:
             cluster.set(.draining, of: index)
             pass(6)
-            let isEmpty = wait(120) { $0.nodes[index].disk.primaries().isEmpty }
+            let isEmpty = wait(120) { $0.nodes[index].disk.tally.primaries.isEmpty }
             if !isEmpty { result.violations.append("a drain has left jobs behind") }
             stop(index)
             cluster.nodes[index].disk = MemoryTable()
@@ -191,9 +191,9 @@ package struct QueueScenario {
     private mutating func finish() {
         clients.isSending = false
         clients.workers = 20
-        _ = wait(2_000) { $0.nodes.allSatisfy { $0.disk.primaries().isEmpty } }
+        _ = wait(2_000) { $0.nodes.allSatisfy { $0.disk.tally.primaries.isEmpty } }
         for _ in 0..<60 where !clients.isIdle { pass(1) }
-        guard cluster.nodes.allSatisfy({ $0.disk.primaries().isEmpty }) else {
+        guard cluster.nodes.allSatisfy({ $0.disk.tally.primaries.isEmpty }) else {
             return result.violations.append("jobs are stored that no worker gets")
         }
         cluster.run(for: .seconds(180))

@@ -35,6 +35,7 @@ final class NodeFeatures: Sendable {
     let keys: ClusterKeys
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
+    let queues: JobQueues
     /// `nil` without a journal, like the outbox.
     let consumers: ConsumerQueue?
     private let outbox: Outbox?
@@ -95,6 +96,7 @@ final class NodeFeatures: Sendable {
             received: { feed.messagesReceived }
         )
         eventsAndQueries = EventsAndQueries(access, feed)
+        queues = JobQueues(access, metadata, journal, tag: parts.jobTag)
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
@@ -159,6 +161,7 @@ final class NodeFeatures: Sendable {
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)
+        queues.add(to: &routes, admission: admission)
         MetaRoute(editor: metadata).add(to: &routes)
         JoinRoute(access: access).add(to: &routes)
         let finish: @Sendable () async -> Void = { [localServices, eventsAndQueries] in
@@ -169,6 +172,7 @@ final class NodeFeatures: Sendable {
             access: access,
             journal: hooks.journal,
             sites: sites,
+            queues: queues,
             finish: finish,
             whenLeft: hooks.whenLeft
         ).add(to: &routes)
@@ -201,6 +205,8 @@ final class NodeFeatures: Sendable {
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)
                 case .keys: method.answered(by: keys.answer)
+                case .queue: method.answered(by: queues.answerRequest)
+                case .jobSync: method.answered(by: queues.answerSync)
                 case .report: method.answered(by: own.answer)
                 }
         }
@@ -228,11 +234,15 @@ final class NodeFeatures: Sendable {
             speaksTLS: server.speaksTLS
         )
         metadata.announce(announcement, logger: logger)
+        if parts.jobTag?.standing == .holding, !metadata.present.announcesJobs {
+            logger.warning("the tags leave no room to announce that the node holds job queues")
+        }
     }
 
     /// Sends what has waited for members that are back.
     func membersChanged() {
         outbox?.membersChanged()
+        queues.membersChanged()
         localServices.membersChanged()
         eventsAndQueries.membersChanged()
     }

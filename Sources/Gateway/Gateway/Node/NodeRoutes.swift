@@ -149,6 +149,7 @@ struct LeaveRoute: Sendable {
     let access: NodeAccess
     let journal: JournalStore?
     let sites: PublicRoute
+    let queues: JobQueues
     /// Drains the services, and sends the user events that were accepted.
     let finish: @Sendable () async -> Void
     /// Runs when the response is on its way; pingd then ends.
@@ -161,15 +162,17 @@ struct LeaveRoute: Sendable {
 
     private func preview(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        return Response(json: StrandedBody(try await journal?.answer(to: .holdings())))
+        let held = try await journal?.answer(to: .holdings())
+        return Response(json: StrandedBody(held, jobs: await queues.stranded(isPreview: true)))
     }
 
     /// `nil` if the journal does not tell.
     private func stranded() async -> StrandedBody? {
-        guard let journal else { return StrandedBody(nil) }
-        return await journal.perform(.holdings(), within: Self.journalTimeout).map(
-            StrandedBody.init
-        )
+        guard let journal else { return StrandedBody(nil, jobs: 0) }
+        guard let held = await journal.perform(.holdings(), within: Self.journalTimeout) else {
+            return nil
+        }
+        return StrandedBody(held, jobs: await queues.stranded(isPreview: false))
     }
 
     private func leave(_ request: Request) throws(Problem) -> Handling {
@@ -179,10 +182,15 @@ struct LeaveRoute: Sendable {
         let delay: Duration = min(sites.delay, timeout / 2)
         let finishing =
             ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout + Self.journalTimeout
+            + JobQueues.retireTimeout
         return .respondingTask(.node(after: finishing + timeout * 2 + delay)) { responder in
             await sites.withdraw(within: delay)
             await finish()
-            await access.node.finishCalls(within: timeout)
+            let end = ContinuousClock.now + timeout
+            await queues.leave(within: timeout)
+            await queues.beginStop()
+            await access.node.finishCalls(within: max(.zero, end - .now))
+            await queues.retire()
             let response = await leave(within: timeout)
             responder.complete { response }
             whenLeft()
@@ -203,12 +211,13 @@ struct LeaveRoute: Sendable {
 
 extension StrandedBody {
     /// - `held`: `nil` for a node without a journal.
-    fileprivate init(_ held: Holdings?) {
+    fileprivate init(_ held: Holdings?, jobs: Int?) {
         self.init(
             inbox: held?.inbox ?? 0,
             deadLetters: held?.deadLetters ?? 0,
             outbox: held?.outbox ?? 0
         )
+        self.jobs = jobs
     }
 }
 

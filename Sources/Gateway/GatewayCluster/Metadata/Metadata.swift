@@ -81,6 +81,10 @@ struct MemberMetadata {
     /// The value of the tag with the member's services.
     var services: String? { members.first { $0.isCalled(ServiceTag.name) }?.value.string }
 
+    var jobs: JobTag? {
+        members.first { $0.isCalled(JobTag.name) }?.value.string.flatMap { JobTag($0) }
+    }
+
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
         members.compactMap { member in member.value.text.map { (member.key, $0) } }
@@ -102,6 +106,8 @@ package struct OwnMetadata: Equatable, Sendable {
     private(set) var announced: JSONTree?
     /// Fills the room that the other tags leave; `nil` without services.
     package var services: ServiceSummary?
+    /// Is left out if the other tags leave no room, because earlier releases gave them that room.
+    package var jobs: JobTag?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
     var roomBytes: Int = Self.limitBytes
 
@@ -112,6 +118,7 @@ package struct OwnMetadata: Equatable, Sendable {
         let members = metadata?.members ?? []
         tags = members.filter { !NodeAdvertisement.reservedKeys.contains($0.key) }
         services = metadata?.services.map { ServiceSummary(initial: $0) }
+        jobs = metadata?.jobs
         announced = members.first { $0.isCalled(NodeAdvertisement.key) }?.value
     }
 
@@ -132,6 +139,7 @@ package struct OwnMetadata: Equatable, Sendable {
 
     /// The bytes to gossip; none without tags, except in a Serf cluster.
     var bytes: [UInt8] {
+        guard jobs == nil || announcesJobs else { return withoutJobs.bytes }
         guard let services else { return bytes(services: nil) }
         let room: Int = roomBytes - bytes(services: "").count
         let value: String = services.value(within: room, hasLanes: hasLanes)
@@ -141,16 +149,31 @@ package struct OwnMetadata: Equatable, Sendable {
         return bytes(services: services.value(within: value.count - excess, hasLanes: hasLanes))
     }
 
+    /// Whether other members learn that this node has a disk for jobs.
+    package var announcesJobs: Bool { jobs != nil && leastBytes <= roomBytes }
+
     /// The bytes by which the operator's tags can grow; the services give way to them.
     var leftBytes: Int {
-        let shortest: String? = services?.value(within: 0, hasLanes: hasLanes)
-        return max(0, Self.limitBytes - bytes(services: shortest).count)
+        max(0, Self.limitBytes - (announcesJobs ? self : withoutJobs).leastBytes)
+    }
+
+    private var leastBytes: Int {
+        bytes(services: services?.value(within: 0, hasLanes: hasLanes)).count
+    }
+
+    private var withoutJobs: OwnMetadata {
+        var metadata = self
+        metadata.jobs = nil
+        return metadata
     }
 
     private func bytes(services: String?) -> [UInt8] {
         var members = tags
         if let announced {
             members.append(JSONTree.Member(key: NodeAdvertisement.key, value: announced))
+        }
+        if let jobs {
+            members.append(JSONTree.Member(key: JobTag.name, value: .string(jobs.value)))
         }
         if let services {
             members.append(JSONTree.Member(key: ServiceTag.name, value: .string(services)))
@@ -211,7 +234,7 @@ package struct OwnMetadata: Equatable, Sendable {
     }
 
     private var bytesOfTagsAlone: Int {
-        var alone = self
+        var alone = withoutJobs
         (alone.announced, alone.services) = (nil, nil)
         return alone.bytes.count
     }
@@ -228,7 +251,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
-    package static let reservedKeys: [String] = [key, ServiceTag.name]
+    package static let reservedKeys: [String] = [key, ServiceTag.name, JobTag.name]
 
     let hasLanes: Bool
     /// The address of the HTTP API for other machines.
@@ -299,11 +322,13 @@ package struct NodeAdvertisement: Equatable, Sendable {
         tags: [UInt8],
         _ announcement: NodeAdvertisement?,
         services: ServiceSummary? = nil,
+        jobs: JobTag? = nil,
         forSerf: Bool = false
     ) -> [UInt8] {
         var metadata = OwnMetadata(startingWith: tags, forSerf: forSerf)
         metadata.announce(announcement)
         metadata.services = services
+        metadata.jobs = jobs
         return metadata.bytes
     }
 }

@@ -24,6 +24,8 @@ package enum PeerMethod: String, CaseIterable {
     case test = "pingd.test"
     case forget = "pingd.forget"
     case keys = "pingd.keys"
+    case queue = "pingd.queue"
+    case jobSync = "pingd.job-sync"
     /// The response of `GET /self`; any client that may call can ask for it.
     case report = "self"
 
@@ -59,6 +61,9 @@ package enum PeerMethod: String, CaseIterable {
             )
         case .forget: Rules(bodyLimit: 4_096, replyLimit: 4_096, permission: .operate)
         case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)
+        // Each has room for its most payloads, and for the rest of its most jobs.
+        case .queue: Rules(bodyLimit: 5 << 20, replyLimit: 5 << 20)
+        case .jobSync: Rules(bodyLimit: 8 << 20, replyLimit: 6 << 20)
         case .report: Rules(bodyLimit: 1 << 20, replyLimit: 8 << 20)
         }
     }

@@ -26,6 +26,7 @@ package struct ObserverRoutes: Sendable {
         ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
         ("/leave/preview", .operate), ("/consumers/{name}/preview", .operate),
+        ("/queues", .read), ("/queues/{path...}", .read), ("/jobs/{path...}", .operate),
     ]
 
     package let sampler: Sampler

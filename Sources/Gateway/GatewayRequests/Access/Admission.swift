@@ -155,6 +155,10 @@ package final class AccessPolicy: Sendable {
                 guard requestedService(head).map(token.services.contains) == true else {
                     return .notPermitted(beyond: token.services)
                 }
+            } else if !token.queues.isEmpty {
+                guard !isForBrowsers, token.opensQueue(at: head.path) else {
+                    return .notPermitted(beyond: token.queues, of: "queue")
+                }
             } else if let permission, !token.permissions.contains(permission), !token.deploys(head)
             {
                 return .notPermitted(permission, isTokenAtFault: true)
@@ -193,6 +197,16 @@ package final class AccessPolicy: Sendable {
         }
         return refusal(of: permission, toCertificate: clientNames)
             ?? .notPermitted(permission, isTokenAtFault: allowed.contains(permission))
+    }
+
+    fileprivate func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem?
+    {
+        let (fields, names) = (request.fields, request.clientNames)
+        guard tokens.shown(in: fields.values(of: "Authorization"))?.queues.isEmpty == false else {
+            return refusal(of: permission, to: fields, clientNames: names)
+        }
+        return refusal(of: permission, toCertificate: names)
+            ?? (allows(permission) ? nil : .notPermitted(permission, isTokenAtFault: false))
     }
 
     func allows(_ permission: Permission) -> Bool { allowed.contains(permission) }
@@ -315,6 +329,12 @@ package final class AccessControl: Sendable {
         request.require(permission.group)
         return current.withLock { $0 }
             .refusal(of: permission, to: request.fields, clientNames: request.clientNames)
+    }
+
+    /// The same for a request to a queue, which a token that names the queue may make.
+    package func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem? {
+        request.require(permission.group)
+        return current.withLock { $0 }.refusal(of: permission, toQueueRequest: request)
     }
 
     /// See `AccessPolicy.permissions(of:clientNames:)`.

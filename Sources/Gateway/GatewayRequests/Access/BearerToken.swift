@@ -13,6 +13,9 @@ package struct BearerToken: Equatable, Sendable {
     /// The services whose instances it may register, drain and remove without `operate`.
     package var deployed: Set<String> = []
 
+    /// The queues whose routes a token without permissions may use.
+    package var queues: Set<String> = []
+
     package init(_ secret: [UInt8], for permissions: Set<Permission> = Set(Permission.allCases)) {
         self.secret = secret
         self.permissions = permissions
@@ -37,6 +40,12 @@ package struct BearerToken: Equatable, Sendable {
         let path: [String] = head.path.parts(separatedBy: "/", atMost: 4)
         return head.group != .send && path.count > 2 && path[1] == "services"
             && deployed.contains(path[2].lowercased())
+    }
+
+    /// Whether the path is that of one of `queues`, or lies below it.
+    func opensQueue(at path: String) -> Bool {
+        let parts = path.parts(separatedBy: "/", atMost: 4)
+        return parts.count > 2 && parts[1] == "queues" && queues.contains(parts[2])
     }
 
     /// Compares in constant time: the duration reveals only the length of the candidate.

@@ -57,6 +57,13 @@ package struct Problem: Error, Equatable, Sendable {
         return problem
     }
 
+    /// The same problem with a further sentence.
+    package func adding(_ sentence: String) -> Problem {
+        var problem = self
+        problem.body.detail += " " + sentence
+        return problem
+    }
+
     /// The response, `application/problem+json` (RFC 9457).
     package var response: Response {
         var json = JSONWriter()
@@ -209,12 +216,12 @@ extension Problem {
         )
     }
 
-    /// The token is limited to these services.
-    static func notPermitted(beyond services: Set<String>) -> Problem {
+    /// The token is limited to these services or queues.
+    static func notPermitted(beyond names: Set<String>, of kind: String = "service") -> Problem {
         Problem(
             .forbidden,
             "not-permitted",
-            "This token permits only requests to the service \(services.sorted().alternatives).",
+            "This token permits only requests to the \(kind) \(names.sorted().alternatives).",
             fields: ["WWW-Authenticate": "Bearer realm=\"pingd\", error=\"insufficient_scope\""]
         )
     }

@@ -8,6 +8,7 @@ import GatewayTraffic
 import Journal
 import Logging
 import Memberlist
+import Reactor
 import ServiceRouting
 import TLS
 
@@ -93,6 +94,8 @@ struct Configuration: Sendable {
         get { givenReaderTimeout ?? JournalLimits().readerTimeout }
         set { givenReaderTimeout = newValue }
     }
+    var holdsQueues: Bool = true
+    var queueBytes: Int = JournalLimits().queueBytes
     /// The directory of the journal; without it no message outlives the process.
     var dataDirectory: String?
     var deliveryAttempts = 5
@@ -275,7 +278,18 @@ extension Configuration {
         settings.keys = keys
         // With `--join-once` the daemon joins as soon as the node runs.
         settings.join = joinOnce ? [] : node.join
-        return settings
+        var holding = settings
+        holding.metadata = metadata(announcing: announcement, jobs: jobTag)
+        // Small packets may have room for the other tags alone.
+        return holding.impossibleSetting == nil ? holding : settings
+    }
+
+    /// The same for each reading of the settings in one process.
+    private static let run = UInt64(max(1, WallClock.microseconds / 1_000))
+
+    var jobTag: JobTag? {
+        guard dataDirectory != nil, node.lanes else { return nil }
+        return JobTag(holdsQueues ? .holding : .draining, run: Self.run)
     }
 
     /// The settings to start the gateway with.
@@ -314,8 +328,9 @@ extension Configuration {
         limits.inboxMessages = inboxLimit.messages ?? limits.inboxMessages
         limits.inboxBytes = inboxLimit.bytes ?? limits.inboxBytes
         limits.fitsInboxToDisk = inboxLimit.bytes == nil
+        limits.queueBytes = queueBytes
         // Twice their limits leave room for the other tables, and for deleted pages.
-        limits.fileBytes = max(limits.fileBytes, 2 * (limits.inboxBytes + limits.outbox.bytes))
+        limits.fileBytes = 2 * (limits.inboxBytes + limits.outbox.bytes + limits.jobBytes)
         limits.readerTimeout = readerTimeout
         limits.discardsAbandoned = givenReaderTimeout != nil
         limits.deliveryAttempts = deliveryAttempts
@@ -324,25 +339,28 @@ extension Configuration {
 
     /// The tags, and where the API listens as far as that is known before the start; the gateway
     /// adds the rest.
-    var announcedMetadata: [UInt8] {
+    var announcedMetadata: [UInt8] { metadata(announcing: announcement) }
+
+    private var announcement: NodeAdvertisement? {
         let listener = if case .tcp(let address) = http { "\(address)" } else { "unix:" }
         let known = bind.isUnspecified ? nil : bind
         let advertised = advertise.map { AddressText(address: $0.address, port: 1) } ?? known
-        return metadata(
-            announcing: NodeAdvertisement(
-                hasLanes: node.lanes,
-                listener: listener,
-                advertised: advertised.map { "\($0)" },
-                speaksTLS: gateway.identity != nil
-            )
+        return NodeAdvertisement(
+            hasLanes: node.lanes,
+            listener: listener,
+            advertised: advertised.map { "\($0)" },
+            speaksTLS: gateway.identity != nil
         )
     }
 
-    private func metadata(announcing announcement: NodeAdvertisement?) -> [UInt8] {
+    private func metadata(announcing announcement: NodeAdvertisement?, jobs: JobTag? = nil)
+        -> [UInt8]
+    {
         NodeAdvertisement.metadata(
             tags: tags,
             announcement,
             services: serviceSettings.initialTag,
+            jobs: jobs,
             forSerf: serf
         )
     }

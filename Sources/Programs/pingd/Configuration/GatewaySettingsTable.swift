@@ -259,7 +259,8 @@ enum JournalSettings: SettingGroup {
         Setting("data-dir", \.dataDirectory, .optional(.line("path", limitBytes: 4_000)))
             .help(
                 "Directory for what survives a restart: received messages and their "
-                    + "consumers, durable messages, idempotency keys, known members, instances."
+                    + "consumers, durable messages, jobs, idempotency keys, known members, "
+                    + "instances."
             ),
         Setting(
             "reader-timeout",
@@ -275,6 +276,13 @@ enum JournalSettings: SettingGroup {
             .help(
                 "How often a consumer gets a message before it becomes a dead letter. (default: 5)"
             ),
+        Setting("queue-bytes", \.queueBytes, .size(1 << 20...1 << 40))
+            .help(
+                "Size of each job queue that this node serves; all together may have four times "
+                    + "that. A job counts its payload and 256 bytes. (default: 1GiB)"
+            ),
+        Setting("no-jobs", \.holdsQueues, .off)
+            .help("Hold no job queues, and hand stored jobs over. Clients can still use queues."),
     ]
 }
 

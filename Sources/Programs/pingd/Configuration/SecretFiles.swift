@@ -161,6 +161,14 @@ enum TokenFile {
         if parts.count == 2, parts[0] == "service" {
             return BearerToken(Array(token), forServices: try services(in: parts[1]))
         }
+        if parts.count == 2, parts[0] == "queue" {
+            var worker = BearerToken(Array(token), for: [])
+            worker.queues = Set(parts[1].parts(separatedBy: ",").map(\.trimmed))
+            guard worker.queues.allSatisfy(QueueName.isValid) else {
+                throw SettingError("after queue=, write only NAME,NAME")
+            }
+            return worker
+        }
         guard parts.count == 2, parts[0].hasSuffix("deploy") else {
             return BearerToken(Array(token), for: try permissions(in: permitted))
         }
@@ -175,6 +183,9 @@ enum TokenFile {
 
     private static func permissions(in text: String) throws(SettingError) -> Set<Permission> {
         if let permissions = try? Permission.read([text]) { return permissions }
+        if text.contains("queue") {
+            throw SettingError("to limit a token to queues, write only queue=NAME,NAME after it")
+        }
         throw SettingError(
             text.contains("service")
                 ? "to limit a token to services, write only service=NAME,NAME after it"

@@ -89,6 +89,7 @@ struct Daemon: Sendable {
         parts.proxy = ProxyBackend(configuration.proxy, of: configuration.node.name)
         parts.instances = try await makeInstanceStore(journal)
         parts.hasServiceRules = !configuration.services.rules.isEmpty
+        parts.jobTag = configuration.jobTag
         parts.accessLog = accessLog.log
         parts.hooks = gatewayHooks(journal)
         parts.dns = try await awaitingAddress(configuration.startDNS)
@@ -293,6 +294,7 @@ struct Daemon: Sendable {
         if settings.servesSites { await gateway.finishRequests(until: start + grace) }
         let end: ContinuousClock.Instant = min(start + grace, .now + settings.streamTimeout)
         await gateway.finishEvents()
+        await gateway.stopJobs()
         await node.finishCalls(within: max(.zero, end - .now))
         if .now >= end, case let open = gateway.openRequests, open > 0 {
             logger.warning(
@@ -300,6 +302,7 @@ struct Daemon: Sendable {
                 metadata: ["count": "\(open)"]
             )
         }
+        await gateway.retireJobs()
         await gateway.handOver()
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: max(Self.lastRequestGrace, end - .now))

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The tag `pingd.jobs` of a member with a disk for jobs, such as `h-mjq3x9k2`.
+///
+/// A letter gives the standing, and the rest is the run in base 36. All standings are equally long,
+/// so that no change lacks room.
+package struct JobTag: Equatable, Sendable {
+    package static let name: String = "pingd.jobs"
+
+    package enum Standing: String, Sendable {
+        case holding = "h"
+        /// The member hands its jobs over, and takes no more.
+        case draining = "d"
+        /// The process is ending with jobs on its disk.
+        case stopped = "s"
+    }
+
+    package var standing: Standing
+    /// When the process has started, in milliseconds since 1970.
+    package let run: UInt64
+
+    package init(_ standing: Standing, run: UInt64) {
+        self.standing = standing
+        self.run = run
+    }
+
+    init?(_ value: String) {
+        let parts = value.split(separator: "-", maxSplits: 1)
+        guard parts.count == 2, let standing = Standing(rawValue: String(parts[0])),
+            let run = UInt64(parts[1], radix: 36)
+        else { return nil }
+        self.init(standing, run: run)
+    }
+
+    package init?(inMetadata bytes: [UInt8]) {
+        guard let tag = MemberMetadata(bytes)?.jobs else { return nil }
+        self = tag
+    }
+
+    var value: String { "\(standing.rawValue)-\(String(run, radix: 36))" }
+}

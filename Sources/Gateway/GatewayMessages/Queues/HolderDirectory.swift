@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayCluster
+import JobQueue
+import Memberlist
+import Synchronization
+
+/// Reads from the members' tags who holds queues, once for each version of the roster.
+final class HolderDirectory: Sendable {
+    struct View: Sendable {
+        var members = QueueMembers()
+        /// The members that are away, and may have jobs on their disks.
+        var absent: [String] = []
+
+        /// The members that can be asked for their jobs, sorted.
+        var present: [String] {
+            members.members.filter { $0.value.standing != .away }.keys.sorted()
+        }
+    }
+
+    private struct State: Sendable {
+        var version: UInt64?
+        var view = View()
+        /// Each member's metadata, so that only changed metadata is read again.
+        var tags: [String: (metadata: [UInt8], tag: JobTag?)] = [:]
+    }
+
+    private let roster: Roster
+    /// What counts for this node if its metadata has no room for the tag.
+    private let ownRun: UInt64?
+    private let state = Mutex(State())
+
+    init(_ roster: Roster, ownRun: UInt64?) {
+        self.roster = roster
+        self.ownRun = ownRun
+    }
+
+    /// `nil` while the node has not found its cluster.
+    var view: View? {
+        state.withLock { state in
+            if state.version == roster.version { return state.view }
+            let present = roster.soFar
+            guard present.isComplete else { return nil }
+            state = next(of: present.snapshot, after: state)
+            return state.view
+        }
+    }
+
+    private func next(of snapshot: MemberSnapshot, after former: State) -> State {
+        var state = State(version: snapshot.version)
+        var members: [String: QueueMember] = [:]
+        for member in snapshot.members {
+            let known = former.tags[member.name]
+            var tag =
+                known?.metadata == member.metadata
+                ? known?.tag : JobTag(inMetadata: member.metadata)
+            state.tags[member.name] = (member.metadata, tag)
+            if tag == nil, snapshot.isLocal(member) {
+                tag = ownRun.map { JobTag(.draining, run: $0) }
+            }
+            guard let tag else { continue }
+            let isServing = member.isPresent && tag.standing != .stopped
+            let standing: QueueMember.Standing = tag.standing == .holding ? .holding : .draining
+            members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
+            // A node that ends with jobs says so before it leaves.
+            if tag.standing == .stopped || member.state == .dead {
+                state.view.absent.append(member.name)
+            }
+        }
+        state.view.members.update(members, at: .origin)
+        return state
+    }
+}

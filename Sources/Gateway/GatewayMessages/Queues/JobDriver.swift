@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import Determinism
+import GatewayCluster
+import GatewayRequests
+import JobQueue
+import Journal
+import Memberlist
+import Reactor
+import Synchronization
+
+/// Runs the `Holder` of a node with a disk: makes its transactions, its calls and its replies.
+///
+/// Inputs that arrive during a transaction wait, and share the next one.
+final class JobDriver: Sendable {
+    private typealias Waiter = CheckedContinuation<Holder.Output?, Never>
+
+    private struct Mailbox: Sendable {
+        var inputs: Deque<Holder.Input> = []
+        var waiters: [Holder.Ticket: Waiter] = [:]
+        /// The members whose replies the transaction in progress has taken.
+        var replied: [String] = []
+        var lastTicket: Holder.Ticket = 0
+        var isWorking: Bool = false
+        /// Whether another transaction must follow, also without inputs.
+        var isWoken: Bool = false
+        /// Whether the last transaction has left nothing that a change of the members affects.
+        var isIdle: Bool = false
+        var isRetired: Bool = false
+    }
+
+    private struct Step: Sendable {
+        var outputs: [Holder.Output] = []
+        /// The time until the holder's next deadline.
+        var rest: Duration?
+        var isIdle: Bool = false
+    }
+
+    /// Bytes of the inputs of one transaction; a single input may have more.
+    private static let stepBytes: Int = 2 << 20
+    /// The time between attempts while the journal fails.
+    private static let retryPause: Duration = .seconds(1)
+
+    private let access: NodeAccess
+    private let directory: HolderDirectory
+    private let store: JobStore
+    private let run: UInt64
+    private let mailbox = Mutex(Mailbox())
+    /// `nil` until the members are known; only the journal's thread takes this lock.
+    private let holder = Mutex<Holder?>(nil)
+    private let alarm = Alarm()
+
+    init(_ access: NodeAccess, _ directory: HolderDirectory, _ journal: JournalStore, run: UInt64) {
+        self.access = access
+        self.directory = directory
+        self.run = run
+        store = JobStore(journal)
+    }
+
+    // MARK: Inputs
+
+    func ask(_ request: QueueRequest) async -> QueueReply {
+        guard let view = directory.view else { return .later }
+        switch request.action {
+        case .count, .listDead:
+            let reply = await read(view) { holder, rows, now throws(JobRows.Failure) in
+                try holder.read(request, in: &rows, at: now)
+            }
+            return reply ?? .failed
+        default:
+            guard case .reply(let reply, _) = await output(for: { .request(request, $0) }) else {
+                return .failed
+            }
+            return reply
+        }
+    }
+
+    /// Serves the method `pingd.job-sync`.
+    func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let call = JobSyncCall.read(body) else { throw .failed("The request is malformed.") }
+        guard directory.view != nil, !mailbox.withLock(\.isRetired),
+            case .answer(let reply, _) = await output(for: { .call(call, from: request.caller, $0) }
+            )
+        else { throw .busy }
+        return reply.bytes
+    }
+
+    /// `nil` before the node has found its cluster, or if the journal fails.
+    func holdings() async -> JobHoldings? {
+        guard let view = directory.view else { return nil }
+        return await read(view) { holder, rows, _ in holder.holdings(rows.tally) }
+    }
+
+    /// Sends the waiting workers away, and refuses further ones.
+    func endWaits() { if directory.view != nil { post(.stop(refusesAll: false)) } }
+
+    /// Has clients ask other members; returns when no further change of theirs can follow.
+    func stop() async {
+        guard directory.view != nil else { return }
+        post(.stop(refusesAll: true))
+        _ = await output(for: { .request(QueueRequest(.acknowledge([]), in: ""), $0) })
+    }
+
+    /// Refuses further copies.
+    func retire() { mailbox.withLock { $0.isRetired = true } }
+
+    func membersChanged() { if !mailbox.withLock({ $0.isIdle && !$0.isWorking }) { post(nil) } }
+
+    /// Returns the holder's output for the ticket; `nil` after a failure or a cancellation.
+    private func output(for input: (Holder.Ticket) -> Holder.Input) async -> Holder.Output? {
+        let ticket = mailbox.withLock { mailbox in
+            mailbox.lastTicket += 1
+            return mailbox.lastTicket
+        }
+        return await withTaskCancellationHandler {
+            await withCheckedContinuation { waiter in
+                mailbox.withLock { $0.waiters[ticket] = waiter }
+                guard !Task.isCancelled else { return resume(ticket, with: nil) }
+                post(input(ticket))
+                // The cancellation may have come before the input that it must follow.
+                if Task.isCancelled { post(.cancel(ticket)) }
+            }
+        } onCancel: {
+            resume(ticket, with: nil)
+            post(.cancel(ticket))
+        }
+    }
+
+    private func resume(_ ticket: Holder.Ticket, with output: Holder.Output?) {
+        let waiter = mailbox.withLock { $0.waiters.removeValue(forKey: ticket) }
+        waiter?.resume(returning: output)
+        // The worker has gone, so its jobs need not wait for the end of their leases.
+        guard waiter == nil, case .reply(.leased(let jobs), _) = output, !jobs.isEmpty else {
+            return
+        }
+        post(.request(QueueRequest(.release(jobs.map(\.token), delay: .zero), in: ""), 0))
+    }
+
+    // MARK: Transactions
+
+    private func post(_ input: Holder.Input?) {
+        let begins = mailbox.withLock { mailbox in
+            if let input { mailbox.inputs.append(input) } else { mailbox.isWoken = true }
+            return !exchange(&mailbox.isWorking, with: true)
+        }
+        if begins { begin() }
+    }
+
+    private func begin() {
+        mailbox.withLock { $0.isWoken = false }
+        // Until the members are known there are no inputs, and `membersChanged` will follow.
+        guard let view = directory.view else { return continueIfWanted(withInputs: false) }
+        store.change { [self] rows, now, diskRoom throws(JobRows.Failure) in
+            let inputs = takeInputs()
+            return try withHolder(view, &rows, at: now) { holder, rows throws(JobRows.Failure) in
+                var room = diskRoom
+                for input in inputs { try holder.take(input, diskRoom: &room, in: &rows, at: now) }
+                let outputs = try holder.advance(to: now, in: &rows)
+                let rest = holder.nextDeadline.map { $0 - now }
+                let isEmpty = rows.tally.primaries.isEmpty && rows.tally.unsent.isEmpty
+                return Step(
+                    outputs: outputs,
+                    rest: rest,
+                    isIdle: isEmpty && !holder.hasWaitingWorkers
+                )
+            }
+        } completion: { [self] result in
+            switch result {
+            case .success(let step): complete(step)
+            case .failure(let error): fail(with: error)
+            }
+        }
+    }
+
+    private func takeInputs() -> [Holder.Input] {
+        mailbox.withLock { mailbox in
+            var inputs: [Holder.Input] = []
+            var bytes = 0
+            while bytes < Self.stepBytes, let input = mailbox.inputs.popFirst() {
+                switch input {
+                case .request(let request, _): bytes += request.size
+                case .call(let call, _, _):
+                    bytes += call.entries.reduce(0) {
+                        $0 + JobTally.bytesOfJob + ($1.payload?.count ?? 0)
+                    }
+                case .reply(_, let member): mailbox.replied.append(member)
+                case .cancel, .stop: break
+                }
+                inputs.append(input)
+            }
+            return inputs
+        }
+    }
+
+    private func withHolder<Answer: Sendable>(
+        _ earlier: HolderDirectory.View,
+        _ rows: inout JobRows,
+        at now: Instant,
+        _ work: (inout Holder, inout JobRows) throws(JobRows.Failure) -> Answer
+    ) throws(JobRows.Failure) -> Answer {
+        let former = holder.withLock { $0.take() }
+        var members = (directory.view ?? earlier).members.members
+        // Those that the roster has forgotten, or that have no disk any more.
+        for name in Set(rows.tally.primaries.keys).union(rows.tally.unsent.keys)
+        where members[name] == nil {
+            members[name] = QueueMember(.away, run: former?.members.members[name]?.run ?? 0)
+        }
+        var present =
+            consume former
+            ?? Holder(
+                JobExchange(name: access.roster.localName, run: run, members: members, at: now),
+                limitBytes: store.limitBytes
+            )
+        defer { holder.withLock { [present] in $0 = present } }
+        present.setMembers(members, at: now)
+        return try work(&present, &rows)
+    }
+
+    private func read<Answer: Sendable>(
+        _ view: HolderDirectory.View,
+        _ work:
+            @escaping @Sendable (Holder, inout JobRows, Instant) throws(JobRows.Failure) -> Answer
+    ) async -> Answer? {
+        try? await store.read { [self] rows, now, _ throws(JobRows.Failure) in
+            try withHolder(view, &rows, at: now) {
+                holder,
+                rows throws(JobRows.Failure) in try work(holder, &rows, now)
+            }
+        }
+    }
+
+    private func complete(_ step: Step) {
+        holder.withLock { $0?.commit() }
+        for output in step.outputs {
+            switch output {
+            case .reply(_, let ticket), .answer(_, let ticket): resume(ticket, with: output)
+            case .call(let call, let member): Task { await self.call(member, with: call) }
+            }
+        }
+        mailbox.withLock { mailbox in
+            mailbox.replied = []
+            mailbox.isIdle = step.isIdle
+            if let rest = step.rest, rest <= .zero { mailbox.isWoken = true }
+        }
+        // The journal counts whole milliseconds.
+        if let rest = step.rest, rest > .zero { wake(after: rest + .milliseconds(1)) }
+        continueIfWanted()
+    }
+
+    /// Ends all waits, since the holder forgets them, and tries again after a pause.
+    private func fail(with error: JournalError) {
+        holder.withLock { $0?.rollBack() }
+        let waiters = mailbox.withLock { mailbox in
+            // The holder still waits for the end of each call whose reply it has lost.
+            let ends = exchange(&mailbox.replied, with: []).map {
+                Holder.Input.reply(nil, from: $0)
+            }
+            mailbox.inputs.removeAll { input in
+                switch input {
+                case .request, .call, .cancel: true
+                case .reply, .stop: false
+                }
+            }
+            mailbox.inputs += ends
+            mailbox.isWorking = false
+            return exchange(&mailbox.waiters, with: [:])
+        }
+        for waiter in waiters.values { waiter.resume(returning: nil) }
+        if error.canGoOn { wake(after: Self.retryPause) }
+    }
+
+    private func continueIfWanted(withInputs: Bool = true) {
+        let continues = mailbox.withLock { mailbox in
+            mailbox.isWorking = mailbox.isWoken || withInputs && !mailbox.inputs.isEmpty
+            return mailbox.isWorking
+        }
+        if continues { begin() }
+    }
+
+    private func wake(after time: Duration) {
+        alarm.set(to: MonotonicClock.now + time) { [weak self] in self?.post(nil) }
+    }
+
+    private func call(_ member: String, with call: JobSyncCall) async {
+        let timeout = JobExchange.callTimeout
+        let reply = try? await access.call(.jobSync, of: member, body: call.bytes, within: timeout)
+        post(.reply(reply.flatMap(JobSyncReply.read), from: member))
+    }
+}

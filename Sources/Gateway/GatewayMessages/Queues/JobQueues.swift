@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+package import GatewayCluster
+package import GatewayRequests
+import HTTP1
+package import HTTPServer
+import JobQueue
+package import Journal
+package import Memberlist
+import Synchronization
+
+/// A node's part in the cluster's job queues (docs/api/queues.md), from its start to its stop.
+package final class JobQueues: Sendable {
+    /// How long `retire` takes at most.
+    package static let retireTimeout: Duration = flushTimeout + announceTimeout + .seconds(1)
+
+    private static let flushTimeout: Duration = .seconds(2)
+    private static let announceTimeout: Duration = .seconds(1)
+    private static let pollInterval: Duration = .milliseconds(20)
+
+    private let client: QueueClient
+    private let editor: MetadataEditor
+    private let isRetiring = Atomic(false)
+    private var driver: JobDriver? { client.driver }
+
+    /// - `tag`: what the node has announced at its start; `nil` if it stores no jobs.
+    package init(
+        _ access: NodeAccess,
+        _ editor: MetadataEditor,
+        _ journal: JournalStore?,
+        tag: JobTag?
+    ) {
+        let run = journal == nil ? nil : tag?.run
+        let directory = HolderDirectory(access.roster, ownRun: run)
+        let driver = journal.flatMap { journal in
+            run.map { JobDriver(access, directory, journal, run: $0) }
+        }
+        client = QueueClient(access, directory, driver)
+        self.editor = editor
+    }
+
+    package func add(to router: inout Router, admission: AccessControl) {
+        JobsRoute(client: client).add(to: &router)
+        LeaseRoute(client: client, admission: admission).add(to: &router)
+        QueuesRoute(client: client).add(to: &router)
+        router.on(.post, "/jobs/drain", for: .operate, handle: drain)
+        router.on(.post, "/jobs/resume", for: .operate, within: .journal(), respond: resume)
+    }
+
+    /// Serves the method `pingd.queue`.
+    package func answerRequest(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let driver else { throw .unknownMethod }
+        guard let request = QueueRequest.read(body),
+            QueueName.isValid(request.queue) || request.action == .count
+        else { throw .failed("The request is malformed.") }
+        return await driver.ask(request).bytes
+    }
+
+    /// Serves the method `pingd.job-sync`.
+    package func answerSync(_ body: [UInt8], _ call: CallRequest) async throws(CallError) -> [UInt8]
+    {
+        guard let driver else { throw .unknownMethod }
+        return try await driver.answer(body, call)
+    }
+
+    package func membersChanged() { driver?.membersChanged() }
+
+    /// This node's part of the queues; `nil` if it has a disk for jobs and cannot tell.
+    package func ownQueues() async -> [QueueBody]? {
+        guard driver != nil else { return [] }
+        guard let view = client.directory.view else { return nil }
+        let name = client.access.roster.localName
+        let own = await QueueCensus(client: client).count("", at: [name], view)
+        return own.notKnown.contains(name) ? nil : own.queues
+    }
+
+    // MARK: Draining
+
+    private func drain(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(30))
+        try request.requireNoMembers(of: "a drain")
+        return .task(.journal(after: timeout + Self.announceTimeout)) {
+            [self] () async throws(Problem) in
+            guard driver != nil else { throw .noDiskForJobs }
+            _ = try client.view()
+            try await announce(.draining)
+            await handOver(within: timeout)
+            return try await holdingResponse()
+        }
+    }
+
+    private func resume(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        try request.requireNoMembers(of: "a resume")
+        guard driver != nil else { throw .noDiskForJobs }
+        _ = try client.view()
+        try await announce(.holding)
+        return try await holdingResponse()
+    }
+
+    private func holdingResponse() async throws(Problem) -> Response {
+        guard let held = await driver?.holdings() else { throw .holderUnavailable([]) }
+        let isHolding = try client.view().members.holding.contains(client.access.roster.localName)
+        return Response(
+            json: HoldingBody(holding: isHolding, jobs: held.jobs, onlyHere: held.onlyHere)
+        )
+    }
+
+    private var otherHolders: Int {
+        let name = client.access.roster.localName
+        return client.directory.view?.members.holding.count { $0 != name } ?? 0
+    }
+
+    /// Waits until the other holders have all that they can take.
+    private func handOver(within timeout: Duration) async {
+        await wait(atMost: timeout) { held in
+            // Beside a single holder, this node stays the second disk.
+            switch otherHolders {
+            case 0: true
+            case 1: held.own == 0 && held.onlyHere == 0 && held.isFlushed
+            default: held.jobs == 0 && held.isFlushed
+            }
+        }
+    }
+
+    private func wait(atMost timeout: Duration, until isDone: (JobHoldings) -> Bool) async {
+        let end = ContinuousClock.now + timeout
+        while let held = await holdings(), !isDone(held), .now < end {
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    /// Gives up after a moment, because a hanging disk must not hold up a leave.
+    private func holdings() async -> JobHoldings? {
+        guard let driver else { return JobHoldings() }
+        let (results, continuation) = AsyncStream<JobHoldings?>.makeStream()
+        Task { continuation.yield(await driver.holdings()) }
+        return await results.next(within: Self.flushTimeout) ?? nil
+    }
+
+    private func announce(_ standing: JobTag.Standing) async throws(Problem) {
+        guard standing == .stopped || !isRetiring.load(ordering: .acquiring) else { throw .leaving }
+        let (ends, continuation) = AsyncStream<Void>.makeStream()
+        try editor.change(timeout: Self.announceTimeout) { present in
+            var next = present
+            next.jobs?.standing = standing
+            return next
+        } completion: { _, _ in
+            continuation.finish()
+        }
+        await ends.next()
+    }
+
+    // MARK: Ending
+
+    /// The jobs that only this node has; `nil` if the journal does not tell.
+    ///
+    /// - `isPreview`: leaves out those that a leave would hand over.
+    package func stranded(isPreview: Bool) async -> Int? {
+        isPreview && otherHolders > 0 ? 0 : await holdings()?.onlyHere
+    }
+
+    /// Hands the node's jobs over, before it leaves for good.
+    package func leave(within timeout: Duration) async {
+        guard let held = await holdings(), held.jobs > 0, otherHolders > 0 else { return }
+        try? await announce(.draining)
+        await handOver(within: timeout)
+    }
+
+    /// Ends the waits of workers, and lets other holders take over.
+    ///
+    /// The only holder goes on until `retire`, since requests that are finishing may add jobs.
+    package func beginStop() async {
+        client.endWaits()
+        if otherHolders > 0 { await retire() } else { driver?.endWaits() }
+    }
+
+    /// Refuses clients, sends the last changes, and tells the cluster if jobs stay on the disk.
+    package func retire() async {
+        guard let driver, !isRetiring.exchange(true, ordering: .acquiringAndReleasing) else {
+            return
+        }
+        await driver.stop()
+        await wait(atMost: Self.flushTimeout, until: \.isFlushed)
+        driver.retire()
+        if await holdings()?.jobs != 0 { try? await announce(.stopped) }
+    }
+}

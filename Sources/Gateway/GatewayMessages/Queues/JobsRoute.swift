@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import JSONText
+import JobQueue
+import TextForms
+import WireSecurity
+
+/// `POST /queues/{name}/jobs` adds one job, or one for each line: all of them, or none.
+struct JobsRoute: Sendable {
+    let client: QueueClient
+
+    func add(to router: inout Router) {
+        router.on(.post, "/queues/{name}/jobs", for: .send, handle: addJobs)
+    }
+
+    private func addJobs(_ request: Request) throws(Problem) -> Handling {
+        let queue = try request.queueName()
+        let minCopies = try Self.minCopies(in: request.query)
+        let key = try IdempotencyKey(request.fields)
+        var jobs = try JobsRequest(request).jobs
+        let ids =
+            key.map { Self.ids(of: jobs, in: queue, key: $0.text) }
+            ?? client.newIDs(jobs.count, for: queue)
+        for index in jobs.indices { jobs[index].id = ids[index] }
+        let adding = QueueRequest(.add(jobs, minCopies: minCopies), in: queue)
+        return .task(.holder()) { () async throws(Problem) in
+            switch try await client.ask(adding) {
+            case (.added(let copies, let isRepeated), let member):
+                guard copies >= minCopies else { throw .copyMissing(at: member) }
+                let body = AddedJobsBody(queue: queue, ids: ids.map(\.jobText), copies: copies)
+                var response = Response(json: body, capacity: 128 + 36 * ids.count)
+                if isRepeated, key != nil { response.fields.append(Idempotency.replayed, "true") }
+                return response
+            case (.refused(let refusal, let limit), let member):
+                throw .refusal(refusal, limit: limit, of: queue, at: member)
+            case (_, let member): throw .holderUnavailable([member])
+            }
+        }
+    }
+
+    private static func minCopies(in query: Query) throws(Problem) -> Int {
+        switch try query.single("minCopies") {
+        case nil, "1": 1
+        case "2": 2
+        default: throw .invalidRequest(field: "minCopies", reason: "minCopies must be 1 or 2.")
+        }
+    }
+
+    private static func ids(of jobs: [NewJob], in queue: String, key: String) -> [Job.ID] {
+        var payloads: [UInt8] = []
+        for job in jobs {
+            withUnsafeBytes(of: UInt32(job.payload.count).bigEndian) { payloads += $0 }
+            payloads += job.payload
+        }
+        return JobIDs.keyed(
+            jobs.count,
+            key: ContentHash.sha256(Array("\(queue) \(key)".utf8)),
+            payloads: ContentHash.sha256(payloads),
+            for: queue
+        )
+    }
+}
+
+extension Deadline {
+    /// For work that looks for a holder for the last time after `wait`.
+    static func holder(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+        let time = wait + QueueClient.timeout + QueueClient.callTimeout + .seconds(1)
+        return Deadline(time, or: .holderUnavailable([]), cancelsWork: cancelsWork)
+    }
+}
+
+/// The jobs in a request's body, without their ids.
+private struct JobsRequest {
+    private static let optionNames: [String] = ["delay", "ttl", "attempts", "backoff"]
+    private static let lineTypes: [String] = [
+        "application/x-ndjson", "application/ndjson", "application/jsonl",
+    ]
+
+    private(set) var jobs: [NewJob] = []
+    private var bytes: Int = 0
+
+    init(_ request: Request) throws(Problem) {
+        try request.query.allow("delay", "ttl", "attempts", "backoff", "minCopies")
+        var shared = JobOptions()
+        for name in Self.optionNames {
+            if let text = try request.query.single(name) { try shared.set(name, to: text) }
+        }
+        try request.requireNoCoding()
+        let type = request.fields["Content-Type"]?.part(before: ";").withoutOuterSpace.lowercased()
+        if type.map(Self.lineTypes.contains) == true {
+            try read(lines: request.body, shared)
+        } else if try BodyType(request, accepted: Self.accepted) == .bytes {
+            try append(request.body, shared)
+        } else if Self.hasLines(request.body) {
+            try read(lines: request.body, shared)
+        } else {
+            var reader = try BodyReader(request.body)
+            try read(from: &reader, shared)
+        }
+    }
+
+    private static let accepted: [String] = [
+        "application/json", lineTypes[0], "application/octet-stream",
+    ]
+
+    /// Whether a second object begins a line, as when curl sends lines without their type.
+    private static func hasLines(_ body: [UInt8]) -> Bool {
+        var lines = JSONLines(body)
+        guard let first = lines.next(), let second = lines.next() else { return false }
+        return body[first.range].last { $0 > UInt8(ascii: " ") } == UInt8(ascii: "}")
+            && body[second.range].first { $0 > UInt8(ascii: " ") } == UInt8(ascii: "{")
+    }
+
+    private mutating func read(lines body: [UInt8], _ shared: JobOptions) throws(Problem) {
+        var reader = BodyReader(lines: body)
+        for (number, range) in JSONLines(body) {
+            do throws(Problem) {
+                try reader.enterObject(in: range)
+                try read(from: &reader, shared)
+            } catch {
+                throw error.inLine(number).adding("No line was stored.")
+            }
+        }
+        guard !jobs.isEmpty else {
+            throw .invalidRequest(
+                field: nil,
+                reason: "The body is empty; send a line for each job."
+            )
+        }
+    }
+
+    private mutating func read(from reader: inout BodyReader, _ shared: JobOptions) throws(Problem)
+    {
+        var options = shared
+        var fields = PayloadFields()
+        while let field = try reader.nextField() {
+            if try fields.read(field, from: &reader) { continue }
+            let name = reader.name(of: field)
+            guard Self.optionNames.contains(name) else {
+                throw .unknownField(name, known: ["text", "json", "base64"] + Self.optionNames)
+            }
+            let text = name == "attempts" ? "\(try reader.unsigned(name))" : try reader.string(name)
+            try options.set(name, to: text)
+        }
+        try append(try fields.payload, options)
+    }
+
+    private mutating func append(_ payload: [UInt8], _ options: JobOptions) throws(Problem) {
+        func tooLarge(_ detail: String, limit: Int) -> Problem {
+            Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+        }
+        guard payload.count <= NewJob.payloadLimit else {
+            let limit = NewJob.payloadLimit
+            throw tooLarge("A job has \(limit) bytes at most; send a reference.", limit: limit)
+        }
+        bytes += payload.count
+        guard jobs.count < QueueRequest.addLimit, bytes <= QueueRequest.addBytes else {
+            let detail =
+                "A request adds \(QueueRequest.addLimit) jobs with \(QueueRequest.addBytes) bytes "
+                + "at most; send several."
+            throw tooLarge(detail, limit: QueueRequest.addBytes)
+        }
+        jobs.append(NewJob(id: 0, options: options, payload: payload))
+    }
+}
+
+extension JobOptions {
+    static let longestDelay: Duration = .seconds(365 * 86_400)
+
+    fileprivate mutating func set(_ name: String, to text: String) throws(Problem) {
+        func duration(in range: ClosedRange<Duration>, like example: String) throws(Problem)
+            -> Duration
+        {
+            try .read(text, field: name, in: range, example: example)
+        }
+        switch name {
+        case "delay": delay = try duration(in: .zero...Self.longestDelay, like: "5m")
+        case "ttl": ttl = try duration(in: .seconds(1)...Self.longestDelay, like: "24h")
+        case "backoff": backoff = try duration(in: .zero ... .seconds(86_400), like: "10s")
+        default:
+            guard let number = Int(digits: text), (1...10_000).contains(number) else {
+                throw .invalidRequest(field: name, reason: "attempts must be from 1 to 10000.")
+            }
+            attempts = number
+        }
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import JobQueue
+
+/// Job queues.
+extension Problem {
+    static let noHolder = Problem(
+        .serviceUnavailable,
+        "no-holder",
+        "No live member holds queues, so nothing was done; start a node of 0.5.0 or later with "
+            + "--data-dir, or resume a drained one.",
+        retry: .afterOneSecond
+    )
+
+    static func holderUnavailable(_ members: [String]) -> Problem {
+        let subject = members.isEmpty ? "No holder" : "No holder of the queue (\(list(members)))"
+        let detail =
+            "\(subject) has answered; the request may have been carried out. pingctl doctor "
+            + "looks for the cause."
+        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: .afterOneSecond)
+            .with(\.members, members.isEmpty ? nil : members)
+    }
+
+    static let leaseWhileStopping = Problem(
+        .serviceUnavailable,
+        "node-stopped",
+        "The node is stopping, and hands out no more jobs; ask again later, or ask another node.",
+        retry: .afterOneSecond
+    )
+
+    static let noDiskForJobs = Problem(
+        .conflict,
+        "no-journal",
+        "This node stores no jobs; for that, start it with --data-dir and without --no-lanes."
+    )
+
+    static let leaseExpired = Problem(
+        .conflict,
+        "lease-expired",
+        "The lease is over, so nothing was changed. The job is finished, is a dead letter, or runs "
+            + "again; ask for a longer lease, or extend it sooner."
+    )
+
+    /// The jobs are stored, but not as often as their sender has demanded.
+    static func copyMissing(at member: String) -> Problem {
+        let detail =
+            "The jobs are only on the disk of \"\(member)\", and will run, because the second "
+            + "holder has not confirmed them. Repeat the request only with an Idempotency-Key."
+        return Problem(.serviceUnavailable, "copy-missing", detail, retry: .possible)
+            .with(\.members, [member])
+    }
+
+    static func refusal(
+        _ refusal: QueueReply.Refusal,
+        limit: Int,
+        of queue: String,
+        at member: String
+    ) -> Problem {
+        func full(_ subject: String, _ step: String) -> Problem {
+            let detail = "\(subject), so nothing was stored; \(step)."
+            return Problem(.insufficientStorage, "queue-full", detail, retry: .possible)
+                .with(\.members, [member])
+        }
+        let step = "run workers, discard dead letters, or raise --queue-bytes of \"\(member)\""
+        return switch refusal {
+        case .keyReused: .keyReused
+        case .tooFewHolders:
+            Problem(
+                .serviceUnavailable,
+                "too-few-holders",
+                "Only \"\(member)\" can store jobs now, so nothing was stored; start another "
+                    + "node with --data-dir, or leave out minCopies.",
+                retry: .afterOneSecond
+            ).with(\.members, [member])
+        case .queueFull:
+            full("The queue \(queue) would exceed \(limit) bytes", step).with(\.limit, limit)
+        case .holderFull:
+            full("The holder's queues would exceed \(limit) bytes together", step)
+                .with(\.limit, limit)
+        case .tooManyQueues:
+            full("\"\(member)\" holds \(limit) queues with jobs", "use fewer names, or add holders")
+        case .diskFull:
+            full("The disk of \"\(member)\" is full", "free some space, or drain its queues")
+        }
+    }
+}
+
+extension Request {
+    /// The queue that the path names.
+    func queueName() throws(Problem) -> String {
+        guard let name = parameters["name"], QueueName.isValid(name) else {
+            throw .invalidRequest(
+                field: "name",
+                reason: "The name of a queue must be \(QueueName.rule), and begin with a letter "
+                    + "or a digit."
+            )
+        }
+        return name
+    }
+}
+
+extension Query {
+    /// The parameter `limit`, a number of jobs.
+    func jobLimit(standard: Int) throws(Problem) -> Int {
+        guard let text = try single("limit") else { return standard }
+        guard let limit = Int(digits: text), (1...QueueRequest.jobLimit).contains(limit) else {
+            let reason = "limit must be a number from 1 to \(QueueRequest.jobLimit)."
+            throw .invalidRequest(field: "limit", reason: reason)
+        }
+        return limit
+    }
+}
+
+extension BodyReader {
+    /// Reads tokens or ids of one queue; `read` returns `nil` for a text that is none.
+    mutating func items<Item>(_ field: String, of queue: String, _ read: (String) -> Item?)
+        throws(Problem) -> [Item]
+    {
+        let texts = try strings(field, of: "a string or an array of strings", ifEmpty: nil)
+        guard texts.count <= QueueRequest.jobLimit else {
+            let reason = "\(field) has more than \(QueueRequest.jobLimit); send several requests."
+            throw .invalidRequest(field: field, reason: reason)
+        }
+        return try texts.map { text throws(Problem) in
+            if let item = read(text) { return item }
+            throw .invalidRequest(
+                field: field,
+                reason: "\"\(text.prefix(80))\" is not one of the \(field) of the queue \(queue), "
+                    + "so nothing was done; send it as the node has given it."
+            )
+        }
+    }
+}

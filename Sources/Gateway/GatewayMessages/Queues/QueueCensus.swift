@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import JobQueue
+import Memberlist
+
+/// Adds up what the members have of the queues.
+struct QueueCensus: Sendable {
+    /// How long the members may take together.
+    static let timeout: Duration = .seconds(3)
+
+    let client: QueueClient
+
+    /// Counts one queue at all members that may have jobs of it.
+    func queue(_ name: String) async throws(Problem) -> QueueBody {
+        let view = try client.view()
+        let all = await count(name, at: view.present, view)
+        var body = all.queues.first { $0.name == name } ?? QueueBody(name: name)
+        body.notKnown = all.notKnown
+        return body
+    }
+
+    /// - `name`: empty for all queues.
+    func count(_ name: String, at members: [String], _ view: HolderDirectory.View) async
+        -> QueuesBody
+    {
+        let replies = await ask(members, QueueRequest(.count, in: name))
+        var queues: [String: QueueBody] = name.isEmpty ? [:] : [name: QueueBody(name: name)]
+        var limits: [String: Int] = [:]
+        for (member, reply) in replies {
+            guard case .counts(let counts, let limit) = reply else { continue }
+            limits[member] = limit
+            for count in counts where QueueName.isValid(count.queue) {
+                queues[count.queue, default: QueueBody(name: count.queue)].add(count)
+            }
+        }
+        let bodies = queues.values.sorted { $0.name < $1.name }.map { counted in
+            var body = counted
+            body.holders = view.members.servers(of: body.name)
+            body.limitBytes = body.holders.first.flatMap { limits[$0] }
+            return body
+        }
+        let silent = members.filter { limits[$0] == nil }
+        return QueuesBody(queues: bodies, notKnown: (view.absent + silent).sorted())
+    }
+
+    private func ask(_ members: [String], _ request: QueueRequest) async -> [String: QueueReply] {
+        // A call to this node itself works too, and so has the same time limit.
+        await client.access.callEach(.queue, of: members, body: request.bytes, within: Self.timeout)
+            .compactMapValues { (try? $0.get()).flatMap(QueueReply.read) }
+    }
+}
+
+extension QueueBody {
+    fileprivate mutating func add(_ count: QueueCount) {
+        waiting += count.waiting
+        running += count.running
+        delayed += count.delayed
+        dead += count.dead
+        onOneDisk += count.onOneDisk
+        bytes += count.bytes
+        // A worker that has just moved to another holder is known to both.
+        workers = max(workers, count.workers)
+        if let oldest = count.oldest {
+            oldestSeconds = max(oldestSeconds ?? 0, Int(oldest.components.seconds))
+        }
+    }
+}

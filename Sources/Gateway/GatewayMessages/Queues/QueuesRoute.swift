@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import JobQueue
+import Reactor
+
+/// What operators do: `GET /queues`, and listing, retrying and discarding dead letters.
+struct QueuesRoute: Sendable {
+    /// Which dead letters a request means.
+    private enum Selection {
+        case ids([Job.ID])
+        case all(after: Job.ID?)
+    }
+
+    /// How long one request works on all dead letters; its response says where to go on.
+    private static let workTime: Duration = .seconds(10)
+
+    let client: QueueClient
+    private var census: QueueCensus { QueueCensus(client: client) }
+
+    func add(to router: inout Router) {
+        let limit = Deadline.holder(after: QueueCensus.timeout)
+        let long = Deadline.holder(after: QueueCensus.timeout + Self.workTime)
+        router.on(.get, "/queues", for: .read, within: limit, respond: list)
+        router.on(.get, "/queues/{name}", for: .read, within: limit, respond: show)
+        router.on(.get, "/queues/{name}/dead", for: .read, within: limit, respond: listDead)
+        router.on(.post, "/queues/{name}/retry", for: .operate, within: long) {
+            request async throws(Problem) in try await endDead(request, isDiscarded: false)
+        }
+        router.on(.post, "/queues/{name}/discard", for: .operate, within: long) {
+            request async throws(Problem) in try await endDead(request, isDiscarded: true)
+        }
+    }
+
+    private func list(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        let view = try client.view()
+        return Response(json: await census.count("", at: view.present, view))
+    }
+
+    private func show(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        return Response(json: try await census.queue(request.queueName()))
+    }
+
+    private func listDead(_ request: Request) async throws(Problem) -> Response {
+        let (queue, query) = (try request.queueName(), request.query)
+        try query.allow("after", "limit")
+        let after = try query.single("after").map(Self.cursor)
+        let limit = try query.jobLimit(standard: 100)
+        let letters = try await deadLetters(
+            of: queue,
+            after: after,
+            limit: limit,
+            hasPayloads: true
+        )
+        let now = WallClock.microseconds / 1_000
+        let jobs = letters.map { letter in
+            let diedAt = now - Int64(letter.age / .milliseconds(1))
+            return DeadJobsBody.Job(
+                id: letter.id.jobText,
+                reason: letter.isExpired ? "ttl" : "attempts",
+                attempts: letter.attempts,
+                diedAt: Timestamp.rfc3339(unixMilliseconds: diedAt),
+                payload: letter.payload
+            )
+        }
+        let all = try await census.queue(queue)
+        return Response(
+            json: DeadJobsBody(
+                queue: queue,
+                jobs: jobs,
+                dead: all.dead,
+                notKnown: all.notKnown ?? []
+            )
+        )
+    }
+
+    private func deadLetters(
+        of queue: String,
+        after: Job.ID?,
+        limit: Int = QueueRequest.jobLimit,
+        hasPayloads: Bool = false
+    ) async throws(Problem) -> [QueueReply.DeadLetter] {
+        let (reply, member) = try await client.ask(
+            QueueRequest(.listDead(after: after, limit: limit, hasPayloads: hasPayloads), in: queue)
+        )
+        guard case .dead(let letters) = reply else { throw .holderUnavailable([member]) }
+        return letters
+    }
+
+    private func endDead(_ request: Request, isDiscarded: Bool) async throws(Problem) -> Response {
+        try request.query.allow()
+        let queue = try request.queueName()
+        func end(_ ids: [Job.ID]) async throws(Problem) -> [Job.ID] {
+            try await client.change(ids, in: queue) { .endDead($0, isDiscarded: isDiscarded) }
+        }
+        var body = DeadJobsResultBody(queue: queue, done: 0, unknown: [], left: 0, after: nil)
+        switch try Self.selection(in: request, of: queue) {
+        case .ids(let ids):
+            body.unknown = try await end(ids).map(\.jobText)
+            body.done = ids.count - body.unknown.count
+        case .all(var after):
+            let deadline = ContinuousClock.now + Self.workTime
+            // Each letter comes once, also if it fails again at once.
+            while body.after == nil,
+                case let ids = try await deadLetters(of: queue, after: after).map(\.id),
+                let last = ids.last
+            {
+                body.done += try await ids.count - end(ids).count
+                after = last
+                if .now >= deadline { body.after = last.jobText }
+            }
+        }
+        body.left = try await census.queue(queue).dead
+        return Response(json: body)
+    }
+
+    private static func selection(in request: Request, of queue: String) throws(Problem)
+        -> Selection
+    {
+        try request.requireJSON()
+        var reader = try BodyReader(request.body)
+        var ids: [Job.ID]?
+        var isAll = false
+        var after: Job.ID?
+        while let name = try reader.nextName() {
+            switch name {
+            case "ids":
+                ids = try reader.items(name, of: queue) { text in
+                    Job.ID(jobText: text.utf8).flatMap { $0.isOf(queue: queue) ? $0 : nil }
+                }
+            case "all": isAll = try reader.bool(name)
+            case "after": after = try cursor(try reader.string(name))
+            default: throw .unknownField(name, known: ["ids", "all", "after"])
+            }
+        }
+        if let ids, !isAll, after == nil { return .ids(ids) }
+        if ids == nil, isAll { return .all(after: after) }
+        let reason = "Name the dead letters with either {\"ids\":[\"ID\"]} or {\"all\":true}."
+        throw .invalidRequest(field: "ids", reason: reason)
+    }
+
+    private static func cursor(_ text: String) throws(Problem) -> Job.ID {
+        guard let id = Job.ID(jobText: text.utf8) else {
+            let reason = "after must be the id of a job: 32 hexadecimal digits."
+            throw .invalidRequest(field: "after", reason: reason)
+        }
+        return id
+    }
+}

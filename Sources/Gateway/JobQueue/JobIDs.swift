@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// Makes the ids of jobs at the node that a sender asks, so that the node can repeat the request.
+///
+/// From the highest bit down, an id has:
+///
+///     without a key   0 | 63 random bits of the process | a counter of 40 bits | queue
+///     with a key      1 | 63 bits of the key | 24 of the payloads | the line in 16 | queue
+///
+/// Jobs that are added together are neighbours on the disk. The 24 bits of the queue's name keep a
+/// client that may use one queue from finishing the jobs of another.
+package struct JobIDs: Sendable {
+    private var next: Job.ID
+
+    package init(chance: UInt64) { next = Job.ID(chance >> 1) << 64 }
+
+    package mutating func take(_ count: Int, for queue: String) -> [Job.ID] {
+        defer { next += Job.ID(count) << 24 }
+        return Self.series(count, from: next, for: queue)
+    }
+
+    /// - `key`, `payloads`: cryptographic hashes of the queue with the key, and of all payloads.
+    package static func keyed(_ count: Int, key: [UInt8], payloads: [UInt8], for queue: String)
+        -> [Job.ID]
+    {
+        let bits = (key.prefix(8) + payloads.prefix(3)).reduce(0) { $0 << 8 | Job.ID($1) }
+        return series(count, from: 1 << 127 | bits << 40, for: queue)
+    }
+
+    private static func series(_ count: Int, from first: Job.ID, for queue: String) -> [Job.ID] {
+        let start = first | mark(of: queue)
+        return (0..<count).map { start + Job.ID($0) << 24 }
+    }
+
+    fileprivate static func mark(of queue: String) -> Job.ID {
+        Job.ID(Ownership(of: queue).score("") & 0xFF_FFFF)
+    }
+}
+
+extension Job.ID {
+    package var hasKey: Bool { self >> 127 == 1 }
+
+    /// The id below all ids that have this id's key.
+    var belowKey: Job.ID { (self >> 64) << 64 - 1 }
+
+    /// Whether both ids were made from one key, but for other payloads.
+    func reusesKey(of other: Job.ID) -> Bool {
+        self >> 64 == other >> 64 && self >> 40 != other >> 40
+    }
+
+    package func isOf(queue: String) -> Bool { self & 0xFF_FFFF == JobIDs.mark(of: queue) }
+
+    /// 32 hexadecimal digits.
+    package var jobText: String {
+        var text: [UInt8] = []
+        withUnsafeBytes(of: bigEndian) { text.append(inHexadecimal: $0) }
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    package init?(jobText text: some Collection<UInt8>) {
+        guard text.count == 32 else { return nil }
+        self = 0
+        for byte in text {
+            guard let digit = byte.hexadecimalValue else { return nil }
+            self = self << 4 | Job.ID(digit)
+        }
+    }
+}
+
+/// What a worker shows to acknowledge, extend or release a job.
+package struct LeaseToken: Hashable, Sendable {
+    package let job: Job.ID
+    /// See `Job.leases`.
+    package let lease: Int
+    /// The member that has given the lease.
+    package let member: String
+
+    package init(job: Job.ID, lease: Int, member: String) {
+        self.job = job
+        self.lease = lease
+        self.member = member
+    }
+
+    /// `ID.LEASE.MEMBER`; the member is in hexadecimal, so that no token needs quotes in a shell.
+    package var text: String {
+        var text: [UInt8] = []
+        withUnsafeBytes(of: job.bigEndian) { text.append(inHexadecimal: $0) }
+        text += ".\(lease).".utf8
+        text.append(inHexadecimal: member.utf8)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    package init?(text: String) {
+        let parts = Array(text.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
+        guard parts.count == 3, let job = Job.ID(jobText: parts[0]),
+            let lease = UInt32(String(decoding: parts[1], as: UTF8.self)),
+            case let digits = parts[2].compactMap(\.hexadecimalValue),
+            digits.count == parts[2].count, digits.count % 2 == 0, digits.count <= 1_024
+        else { return nil }
+        let name = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+        self.init(job: job, lease: Int(lease), member: String(decoding: name, as: UTF8.self))
+    }
+}
+
+extension [UInt8] {
+    /// Needs no text for each byte, unlike `hexadecimal`: every job is spelt three times.
+    fileprivate mutating func append(inHexadecimal bytes: some Collection<UInt8>) {
+        reserveCapacity(64)
+        for byte in bytes {
+            append((byte >> 4).hexadecimalDigit)
+            append((byte & 15).hexadecimalDigit)
+        }
+    }
+}
+
+extension UInt8 {
+    fileprivate var hexadecimalDigit: UInt8 {
+        self < 10 ? UInt8(ascii: "0") + self : UInt8(ascii: "a") + self - 10
+    }
+
+    fileprivate var hexadecimalValue: UInt8? {
+        switch self {
+        case UInt8(ascii: "0")...UInt8(ascii: "9"): self - UInt8(ascii: "0")
+        case UInt8(ascii: "a")...UInt8(ascii: "f"): self - UInt8(ascii: "a") + 10
+        default: nil
+        }
+    }
+}

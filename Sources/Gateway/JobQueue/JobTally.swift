@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The sums over the records of a `JobTable`, so that no decision needs a walk through a backlog.
+package struct JobTally: Equatable, Sendable {
+    /// A record, and the size of its payload.
+    package typealias Entry = (record: JobRecord, bytes: Int)
+
+    /// The jobs of a queue that have the same primary and the same other disks.
+    struct Group: Equatable, Sendable {
+        let primary: String
+        /// The other keepers that have the payload, or that the sender still waits for.
+        let partners: [String]
+        /// With the dead letters.
+        var jobs: Int = 0
+        var dead: Int = 0
+        var bytes: Int = 0
+    }
+
+    /// What a job counts beside its payload: about the size of its rows and indexes.
+    package static let bytesOfJob: Int = 256
+
+    /// Without tombstones, as `primaries` and `bytes`.
+    private(set) var queues: [String: [Group]] = [:]
+    /// The number of jobs of each primary.
+    package private(set) var primaries: [String: Int] = [:]
+    package private(set) var bytes: Int = 0
+    /// For each member, the records with a copy there that is not current.
+    package private(set) var unsent: [String: Int] = [:]
+    /// The tombstones that remember an idempotency key.
+    package private(set) var keys: Int = 0
+    /// The queues in which a scheduled job has changed, since the reader has last emptied this.
+    var changedQueues: Set<String> = []
+
+    package init() {}
+
+    package mutating func replace(_ former: Entry?, by next: Entry?) {
+        // Adding first keeps the entries of a queue with one job from being made anew.
+        if let next { count(next, by: 1) }
+        if let former { count(former, by: -1) }
+    }
+
+    func bytes(of queue: String) -> Int { queues[queue]?.reduce(0) { $0 + $1.bytes } ?? 0 }
+
+    private mutating func count(_ entry: Entry, by sign: Int) {
+        let record = entry.record
+        for copy in record.copies where copy.state != .current { unsent.add(sign, to: copy.member) }
+        if record.remembersKey { keys += sign }
+        guard record.endedAt == nil else { return }
+        let size = sign * (entry.bytes + Self.bytesOfJob)
+        bytes += size
+        primaries.add(sign, to: record.job.primary)
+        if record.isScheduled { changedQueues.insert(record.job.queue) }
+        let isEmpty = queues[record.job.queue, default: []].count(record, by: sign, bytes: size)
+        if isEmpty { queues[record.job.queue] = nil }
+    }
+}
+
+extension [JobTally.Group] {
+    /// Returns whether no group is left.
+    fileprivate mutating func count(_ record: JobRecord, by sign: Int, bytes: Int) -> Bool {
+        let job = record.job
+        let partners = record.copies.lazy
+            .filter {
+                ($0.state != .lacking || $0.ownRun == nil) && job.keepers.contains($0.member)
+            }
+            .map(\.member)
+        let index =
+            firstIndex { $0.primary == job.primary && $0.partners.elementsEqual(partners) }
+            ?? endIndex
+        if index == endIndex {
+            append(JobTally.Group(primary: job.primary, partners: [String](partners)))
+        }
+        self[index].jobs += sign
+        self[index].dead += job.state == .dead ? sign : 0
+        self[index].bytes += bytes
+        if self[index].jobs == 0 { remove(at: index) }
+        return isEmpty
+    }
+}
+
+extension [String: Int] {
+    /// Keeps no entry for zero.
+    fileprivate mutating func add(_ amount: Int, to name: String) {
+        guard let index = index(forKey: name) else { return self[name] = amount }
+        values[index] += amount
+        if values[index] == 0 { remove(at: index) }
+    }
+}

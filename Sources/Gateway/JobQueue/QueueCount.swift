@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+
+/// One member's part of a queue; the parts of all members add up to the queue.
+package struct QueueCount: Equatable, Sendable {
+    package let queue: String
+    /// With the jobs whose lease has run out.
+    package var waiting: Int = 0
+    package var running: Int = 0
+    package var delayed: Int = 0
+    package var dead: Int = 0
+    package var onOneDisk: Int = 0
+    package var bytes: Int = 0
+    package var workers: Int = 0
+    /// How long the first waiting job has been due.
+    package var oldest: Duration?
+}
+
+/// What is on one member's disk, for a drain or a stop.
+package struct JobHoldings: Equatable, Sendable {
+    package var jobs: Int = 0
+    /// Those of which the member is the primary.
+    package var own: Int = 0
+    /// Those that no other member that answers has.
+    package var onlyHere: Int = 0
+    /// See `JobExchange.isFlushed`.
+    package var isFlushed: Bool = true
+
+    package init() {}
+}
+
+extension JobRequests {
+    /// Counts the jobs of which this member is the primary, or the first keeper beside a gone one.
+    func count<Table: JobTable>(_ queue: String, in table: inout Table, at now: Instant)
+        throws(Table.Failure) -> QueueCount
+    {
+        var count = QueueCount(queue: queue)
+        for primary in served(table.tally, in: queue, at: now) {
+            let groups = (table.tally.queues[queue] ?? []).filter { group in
+                group.primary == primary
+                    && (primary == replica.name
+                        || reachablePartners(of: group).allSatisfy { $0 > replica.name })
+            }
+            guard !groups.isEmpty else { continue }
+            let scheduled = groups.reduce(0) { $0 + $1.jobs - $1.dead }
+            let (delayed, leased) = try table.notDue(in: queue, of: primary, at: now)
+            count.delayed += delayed
+            count.running += leased
+            count.waiting += max(0, scheduled - delayed - leased)
+            for group in groups {
+                count.dead += group.dead
+                count.bytes += group.bytes
+                count.onOneDisk += reachablePartners(of: group).isEmpty ? group.jobs : 0
+            }
+            if let first = try table.due(in: queue, of: primary, by: now, limit: 1).first {
+                count.oldest = max(count.oldest ?? .zero, now - first.job.due)
+            }
+        }
+        return count
+    }
+
+    func holdings(_ tally: JobTally) -> JobHoldings {
+        var holdings = JobHoldings()
+        for group in tally.queues.values.joined() {
+            holdings.jobs += group.jobs
+            holdings.own += group.primary == replica.name ? group.jobs : 0
+            holdings.onlyHere += reachablePartners(of: group).isEmpty ? group.jobs : 0
+        }
+        return holdings
+    }
+
+    private func reachablePartners(of group: JobTally.Group) -> [String] {
+        group.partners.filter(replica.members.answers)
+    }
+}

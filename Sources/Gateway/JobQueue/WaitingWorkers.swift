@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+
+/// The workers that a holder knows: those that wait for a job, and those that have one.
+struct WaitingWorkers: Sendable {
+    struct Wait: Sendable {
+        let ticket: Holder.Ticket
+        let limit: Int
+        let duration: Duration
+        let end: Instant
+        let worker: String
+    }
+
+    private struct Line: Sendable {
+        /// In the order of their arrival.
+        var waits: [Wait] = []
+        /// When a job may become due, or a wait ends.
+        var wake: Instant = .origin
+    }
+
+    /// Requests that wait, and as many workers that are remembered.
+    private static let limit: Int = 20_000
+    /// How long a worker counts after its request or its lease has ended.
+    private static let memory: Duration = .seconds(5)
+    /// Bytes that one transaction leases from a queue.
+    private static let leaseBytes: Int = 8 << 20
+    /// Jobs that one transaction may look at in vain for a queue, such as expired ones.
+    private static let searchLimit: Int = 1_000
+
+    private var lines: [String: Line] = [:]
+    private var queueOfTicket: [Holder.Ticket: String] = [:]
+    /// Until when each worker of each queue counts.
+    private var present: [String: [String: Instant]] = [:]
+    private var presentCount: Int = 0
+    private var nextPruning: Instant = .origin
+    private var woken: Set<String> = []
+    /// No line wakes earlier.
+    private(set) var nextDeadline: Instant?
+
+    var isEmpty: Bool { lines.isEmpty }
+
+    /// Returns false if too many requests wait.
+    mutating func add(_ wait: Wait, to queue: String) -> Bool {
+        guard queueOfTicket.count < Self.limit else { return false }
+        lines[queue, default: Line()].waits.append(wait)
+        queueOfTicket[wait.ticket] = queue
+        woken.insert(queue)
+        return true
+    }
+
+    mutating func cancel(_ ticket: Holder.Ticket) {
+        guard let queue = queueOfTicket.removeValue(forKey: ticket) else { return }
+        lines[queue]?.waits.removeAll { $0.ticket == ticket }
+        if lines[queue]?.waits.isEmpty == true { lines[queue] = nil }
+    }
+
+    /// Has every queue looked at again, because jobs may be free that have not changed.
+    mutating func wakeAll() { woken.formUnion(lines.keys) }
+
+    mutating func wake(_ queues: Set<String>, at now: Instant) {
+        for queue in queues where lines[queue] != nil {
+            woken.insert(queue)
+            nextDeadline = now
+        }
+    }
+
+    /// Ends the waits at these queues, and returns their tickets.
+    mutating func dismiss(where isDismissed: (String) -> Bool) -> [Holder.Ticket] {
+        let queues = lines.keys.filter(isDismissed).sorted()
+        let tickets = queues.flatMap { lines.removeValue(forKey: $0)?.waits.map(\.ticket) ?? [] }
+        for ticket in tickets { queueOfTicket[ticket] = nil }
+        return tickets
+    }
+
+    // MARK: Leasing
+
+    /// Gives due jobs to the workers that have waited longest, and ends the waits that are over.
+    mutating func serve<Table: JobTable>(
+        by requests: JobRequests,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> [Holder.Output] {
+        var queues = exchange(&woken, with: [])
+        queues.formUnion(exchange(&table.tally.changedQueues, with: []))
+        if let nextDeadline, nextDeadline <= now {
+            queues.formUnion(lines.lazy.filter { $0.value.wake <= now }.map(\.key))
+            self.nextDeadline = lines.values.lazy.map(\.wake).filter { $0 > now }.min()
+        }
+        var outputs: [Holder.Output] = []
+        for queue in queues.sorted() {
+            guard var line = lines.removeValue(forKey: queue) else { continue }
+            for (wait, jobs) in try serve(&line, of: queue, by: requests, in: &table, at: now) {
+                queueOfTicket[wait.ticket] = nil
+                note(wait.worker, of: queue, busyFor: jobs.isEmpty ? .zero : wait.duration, at: now)
+                outputs.append(.reply(.leased(jobs), to: wait.ticket))
+            }
+            guard !line.waits.isEmpty else { continue }
+            lines[queue] = line
+            nextDeadline = min(nextDeadline ?? line.wake, line.wake)
+        }
+        if lines.isEmpty { nextDeadline = nil }
+        return outputs
+    }
+
+    private func serve<Table: JobTable>(
+        _ line: inout Line,
+        of queue: String,
+        by requests: JobRequests,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> [(Wait, [JobRequests.Leased])] {
+        var served: [(Wait, [JobRequests.Leased])] = []
+        var bytes = 0
+        var searched = 0
+        var hasMore = true
+        while hasMore, served.count < line.waits.count, bytes < Self.leaseBytes,
+            searched < Self.searchLimit
+        {
+            let wait = line.waits[served.count]
+            let jobs = try requests.lease(
+                from: queue,
+                limit: wait.limit,
+                for: wait.duration,
+                in: &table,
+                at: now
+            )
+            hasMore = table.tally.changedQueues.remove(queue) != nil
+            bytes += jobs.reduce(0) { $0 + $1.payload.count + JobTally.bytesOfJob }
+            if jobs.isEmpty { searched += max(1, wait.limit) } else { served.append((wait, jobs)) }
+        }
+        line.waits.removeFirst(served.count)
+        guard !hasMore else {
+            line.wake = now
+            return served
+        }
+        served += line.waits.filter { $0.end <= now }.map { ($0, []) }
+        line.waits.removeAll { $0.end <= now }
+        var times = [
+            line.waits.lazy.map(\.end).min(), requests.replica.members.nextChange(after: now),
+        ]
+        for primary in requests.served(table.tally, in: queue, at: now) {
+            times.append(try table.nextDue(in: queue, of: primary, after: now))
+        }
+        line.wake = times.compactMap(\.self).min() ?? now
+        return served
+    }
+
+    // MARK: Counting
+
+    /// Counts a worker until its latest lease ends.
+    mutating func note(_ worker: String, of queue: String, busyFor time: Duration, at now: Instant)
+    {
+        if nextPruning <= now { prune(at: now) }
+        let isNew = present[queue]?[worker] == nil
+        guard !isNew || presentCount < Self.limit else { return }
+        presentCount += isNew ? 1 : 0
+        present[queue, default: [:]][worker] = now + time + Self.memory
+    }
+
+    private mutating func prune(at now: Instant) {
+        present = present.mapValues { $0.filter { $0.value > now } }.filter { !$0.value.isEmpty }
+        presentCount = present.values.reduce(0) { $0 + $1.count }
+        nextPruning = now + Self.memory
+    }
+
+    /// The queues that may have workers.
+    var queues: Set<String> { Set(lines.keys).union(present.keys) }
+
+    func count(of queue: String, at now: Instant) -> Int {
+        let recent = present[queue]?.filter { $0.value > now }.keys.map(\.self) ?? []
+        return Set(recent + (lines[queue]?.waits.map(\.worker) ?? [])).count
+    }
+}

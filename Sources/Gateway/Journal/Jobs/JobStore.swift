@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Determinism
+import Synchronization
+
+/// Lends the jobs of a journal to transactions, for the gateway's `JobDriver`.
+///
+/// Make one for a journal, and begin a change only after the last one has completed.
+package final class JobStore: Sendable {
+    /// - `diskRoom`: the bytes of jobs that the disk still takes.
+    package typealias Work<Answer> =
+        @Sendable (inout JobRows, _ now: Instant, _ diskRoom: Int) throws(JobRows.Failure) -> Answer
+
+    private let journal: JournalStore
+    /// `nil` before the first transaction, and during one.
+    private let memory = Mutex<JobMemory?>(nil)
+
+    package init(_ journal: JournalStore) { self.journal = journal }
+
+    package var limitBytes: Int { journal.limits.queueBytes }
+
+    /// Calls `completion` as `JournalStore.perform` does.
+    package func change<Answer: Sendable>(
+        _ work: @escaping Work<Answer>,
+        completion: @escaping @Sendable (Result<Answer, JournalError>) -> Void
+    ) {
+        journal.perform(operation(work, isWriting: true)) { [self] result in
+            memory.withLock { if case .success = result { $0?.commit() } else { $0?.rollBack() } }
+            completion(result)
+        }
+    }
+
+    /// Needs no commit, and works on a full disk too.
+    package func read<Answer: Sendable>(_ work: @escaping Work<Answer>) async throws(JournalError)
+        -> Answer
+    {
+        try await journal.perform(operation(work, isWriting: false))
+    }
+
+    private func operation<Answer: Sendable>(_ work: @escaping Work<Answer>, isWriting: Bool)
+        -> JournalOperation<Answer>
+    {
+        JournalOperation(bytes: 64, isWriting: isWriting) { [self] journal throws(StorageFailure) in
+            var rows = try JobRows(journal.connection, memory: memory.withLock { $0.take() })
+            defer { memory.withLock { [kept = rows.memory] in $0 = kept } }
+            do throws(JobRows.Failure) {
+                return try work(&rows, .origin + .milliseconds(journal.now), journal.diskRoom)
+            } catch {
+                throw error.cause
+            }
+        }
+    }
+}
