@@ -214,7 +214,9 @@ package struct Holder: Sendable {
         if let id = jobs.first?.id, id.hasKey,
             try table.records(after: id.belowKey, limit: 1).first?.job.id.reusesKey(of: id) == true
         {
-            return .refused(.keyReused, limit: 0)
+            let stored = try table.records(after: id.belowKey, limit: QueueRequest.addLimit)
+            let last = stored.last { $0.job.id.reusesKey(of: id) }?.job.id
+            return .refused(.keyReused, limit: last.map { $0.line + 1 } ?? 0)
         }
         var new: [NewJob] = []
         var uncopied: [Job.ID] = []

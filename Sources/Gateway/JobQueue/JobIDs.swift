@@ -45,6 +45,9 @@ extension Job.ID {
     /// The id below all ids that have this id's key.
     var belowKey: Job.ID { (self >> 64) << 64 - 1 }
 
+    /// The place in its request of a job with a key, from 0.
+    var line: Int { Int((self >> 24) & 0xFFFF) }
+
     /// Whether both ids were made from one key, but for other payloads.
     func reusesKey(of other: Job.ID) -> Bool {
         self >> 64 == other >> 64 && self >> 40 != other >> 40

@@ -28,7 +28,7 @@ package enum QueueReply: Equatable, Sendable {
     /// The member's disk has failed; jobs may have been added before.
     case failed
     case added(copies: Int, isRepeated: Bool)
-    /// `limit` is the one that was reached, in bytes or queues.
+    /// `limit` is the one that was reached, in bytes or queues; for a reused key, its former jobs.
     case refused(Refusal, limit: Int)
     case leased([JobRequests.Leased])
     /// One for each token or id.

@@ -64,7 +64,10 @@ package final class JobQueues: Sendable {
         return try await driver.answer(body, call)
     }
 
-    package func membersChanged() { driver?.membersChanged() }
+    package func membersChanged() {
+        driver?.membersChanged()
+        client.membersChanged()
+    }
 
     /// This node's part of the queues; `nil` if it has a disk for jobs and cannot tell.
     package func ownQueues() async -> [QueueBody]? {

@@ -67,7 +67,7 @@ extension Problem {
         }
         let step = "run workers, discard dead letters, or raise --queue-bytes of \"\(member)\""
         return switch refusal {
-        case .keyReused: .keyReused
+        case .keyReused: Problem.keyReused.with(\.messages, limit)
         case .tooFewHolders:
             Problem(
                 .serviceUnavailable,

@@ -11,10 +11,10 @@ import Synchronization
 /// Each request may be repeated at another holder: ids are chosen before, and a lease whose reply
 /// is lost ends by itself.
 final class QueueClient: Sendable {
-    private struct Waits: Sendable {
-        /// The leases that wait at each holder.
-        var tasks: [String: Set<Task<QueueReply, Never>>] = [:]
-        var isEnding: Bool = false
+    /// The requests in progress at one member.
+    private struct Pending: Sendable {
+        var leases: Set<Task<QueueReply, Never>> = []
+        var others: Set<Task<QueueReply, Never>> = []
     }
 
     /// How long a request looks for a holder that answers.
@@ -33,7 +33,8 @@ final class QueueClient: Sendable {
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
     private let ids = Mutex(JobIDs(chance: .random(in: 0 ... .max)))
-    private let waits = Mutex(Waits())
+    private let pending = Mutex<[String: Pending]>([:])
+    private let isEnding = Atomic(false)
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
         self.access = access
@@ -50,9 +51,55 @@ final class QueueClient: Sendable {
         return view
     }
 
+    /// Ends the requests at members that have gone.
+    ///
+    /// A call would wait some seconds for a crashed member's restart, while another holder is ready.
+    func membersChanged() {
+        guard !pending.withLock(\.isEmpty) else { return }
+        // The roster's thread must not wait for a list of all members.
+        Task {
+            guard let members = directory.view?.members.members else { return }
+            let gone = pending.withLock {
+                $0.filter { members[$0.key]?.standing ?? .away == .away }
+            }
+            // A member that stops still answers, and may have leased jobs.
+            for (member, requests) in gone where !access.roster.isPresent(member) {
+                for task in requests.leases.union(requests.others) { task.cancel() }
+            }
+        }
+    }
+
     /// Returns the reply of one member; `failed` if it may have carried the request out.
-    func ask(_ member: String, _ request: QueueRequest, within timeout: Duration = callTimeout)
-        async -> QueueReply
+    ///
+    /// Uses a task of its own, which `membersChanged` and `endWaits` can cancel.
+    private func ask(_ member: String, _ request: QueueRequest) async -> QueueReply {
+        let wait: Duration? =
+            if case .lease(_, _, let wait, _) = request.action { wait } else { nil }
+        let task = Task { await call(member, request, within: (wait ?? .zero) + Self.callTimeout) }
+        let list: WritableKeyPath<Pending, Set<Task<QueueReply, Never>>> =
+            wait == nil ? \.others : \.leases
+        pending.withLock { _ = $0[member, default: Pending()][keyPath: list].insert(task) }
+        defer {
+            pending.withLock { pending in
+                pending[member]?[keyPath: list].remove(task)
+                if pending[member].map({ $0.leases.isEmpty && $0.others.isEmpty }) == true {
+                    pending[member] = nil
+                }
+            }
+        }
+        // Either may have come before the task was listed.
+        if wait != nil && isEnding.load(ordering: .acquiring) || !access.roster.isPresent(member) {
+            task.cancel()
+        }
+        return await withTaskCancellationHandler {
+            await task.value
+        } onCancel: {
+            task.cancel()
+        }
+    }
+
+    private func call(_ member: String, _ request: QueueRequest, within timeout: Duration) async
+        -> QueueReply
     {
         if let driver, member == access.roster.localName { return await driver.ask(request) }
         do throws(CallError) {
@@ -143,34 +190,35 @@ final class QueueClient: Sendable {
         let duration: Duration
         let wait: Duration
         let worker: String
+
+        fileprivate func action(waiting wait: Duration) -> QueueRequest.Action {
+            .lease(limit: limit, duration: duration, wait: wait, worker: worker)
+        }
     }
 
     /// Waits for jobs at whichever member serves the queue; returns none after the wait.
     func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> [JobRequests.Leased] {
-        guard !waits.withLock(\.isEnding) else { throw .leaseWhileStopping }
+        guard !isEnding.load(ordering: .acquiring) else { throw .leaseWhileStopping }
         let end = ContinuousClock.now + wanted.wait
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now
-        while !Task.isCancelled, !waits.withLock(\.isEnding) {
+        while !isEnding.load(ordering: .acquiring) {
             let asked = try view().members.servers(of: queue)
             guard !asked.isEmpty else { throw .noHolder }
             var pauseTime = Self.retryPause
             for member in asked {
-                let isCrowded =
-                    member != access.roster.localName
-                    && waits.withLock { $0.tasks[member]?.count ?? 0 >= Self.waitLimit }
-                let wait = isCrowded ? .zero : min(max(.zero, end - .now), Self.longestWait)
+                let polls = isCrowded(member)
                 let start = ContinuousClock.now
-                guard
-                    case .leased(let jobs) = await lease(wanted, from: queue, at: member, for: wait)
-                else {
+                let wait = polls ? .zero : min(max(.zero, end - start), Self.longestWait)
+                let reply = await ask(member, QueueRequest(wanted.action(waiting: wait), in: queue))
+                guard case .leased(let jobs) = reply else {
                     // The member has taken the request, and has gone while it waited.
-                    if .now - start < wait, .now - start > Self.callTimeout { silentSince = .now }
+                    if .now - start > Self.callTimeout, .now - start < wait { silentSince = .now }
                     continue
                 }
                 if !jobs.isEmpty || .now >= end { return jobs }
                 silentSince = .now
-                if isCrowded { pauseTime = min(Self.pollInterval, end - .now) }
+                if polls { pauseTime = min(Self.pollInterval, end - .now) }
                 break
             }
             guard await pause(pauseTime, before: silentSince + Self.timeout) else {
@@ -180,42 +228,15 @@ final class QueueClient: Sendable {
         return []
     }
 
-    /// Uses a task of its own, which `endWaits` can cancel.
-    private func lease(_ wanted: Wanted, from queue: String, at member: String, for wait: Duration)
-        async -> QueueReply
-    {
-        let request = QueueRequest(
-            .lease(
-                limit: wanted.limit,
-                duration: wanted.duration,
-                wait: wait,
-                worker: wanted.worker
-            ),
-            in: queue
-        )
-        let task = Task<QueueReply, Never> {
-            await ask(member, request, within: wait + Self.callTimeout)
-        }
-        let isEnding = waits.withLock { waits in
-            waits.tasks[member, default: []].insert(task)
-            return waits.isEnding
-        }
-        if isEnding { task.cancel() }
-        defer { waits.withLock { _ = $0.tasks[member]?.remove(task) } }
-        return await withTaskCancellationHandler {
-            await task.value
-        } onCancel: {
-            task.cancel()
-        }
+    private func isCrowded(_ member: String) -> Bool {
+        member != access.roster.localName
+            && pending.withLock { $0[member]?.leases.count ?? 0 >= Self.waitLimit }
     }
 
     /// Sends the waiting workers away, and refuses further ones.
     func endWaits() {
-        let tasks = waits.withLock { waits in
-            waits.isEnding = true
-            return waits.tasks.values.flatMap(\.self)
-        }
-        for task in tasks { task.cancel() }
+        isEnding.store(true, ordering: .releasing)
+        for task in pending.withLock({ $0.values.flatMap(\.leases) }) { task.cancel() }
     }
 }
 

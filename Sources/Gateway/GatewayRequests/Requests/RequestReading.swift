@@ -212,7 +212,7 @@ extension Duration {
         in range: ClosedRange<Duration>,
         example: String
     ) throws(Problem) -> Duration {
-        guard let duration = Duration(text: text), range.contains(duration) else {
+        guard let duration = Duration(unlimited: text), range.contains(duration) else {
             throw .invalidRequest(
                 field: field,
                 reason: "\(field) must be a duration from \(range.lowerBound.text) to "
