@@ -244,7 +244,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("DNS", "DNS"),
         tests("JobQueue", "JobSimulation"),
         tests("ServiceRouting", "ServiceRouting"),
-        tests("Journal", "Journal", "journal-writer"),
+        tests("Journal", "Journal", "JobSimulation", "journal-writer"),
         tests("Gateway", "Gateway", "TestNodes"),
     ],
     "Programs": [
@@ -261,6 +261,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
             "GatewayAPI",
             "DNS",
             "Inspection",
+            "JobQueue",
             "LinkDiagnosis",
             "ServiceRouting",
             data: ["Cases"]

@@ -335,6 +335,17 @@ def records():
     yield b"api:hfit3n1x0a;~k3x9a200007"
 
 
+def jobs():
+    """A job's row, a call and a reply with that job, a request that adds it, and a token."""
+    number, options = bytes(range(16)), b"\0\x80\x01\x3c\x0a"
+    job = number + b"\1q" + options + b"\1a\1\x05\x08\1\1\1\2\2\1a\1b"
+    yield job + b"\0\1\1b\2\1\7\0"
+    yield b"\7\1\7\1" + job + b"\1\2hi\1\1a\7"
+    yield b"\7\2\0\2" + job + b"\0\0"
+    yield b"\1q\0\1" + number + options + b"\2hi\2"
+    yield number.hex().encode() + b".1.61"
+
+
 def looks(key):
     """A field of what real clusters have answered."""
     for file in sorted((VECTORS / "clusters").glob("*.json")):
@@ -363,7 +374,7 @@ TARGETS = {
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
-    "record": records,
+    "record": records, "jobs": jobs,
 }
 
 

@@ -34,11 +34,15 @@ package struct Holder: Sendable {
         let queue: String
         var uncopied: [Job.ID]
         let isRepeated: Bool
-        let end: Instant
+        /// Moves on while copies are made, up to `latest`.
+        var end: Instant
+        let latest: Instant
     }
 
-    /// How long a sender waits for the second copy.
-    package static let copyTimeout: Duration = .seconds(5)
+    /// How long a sender waits for the second copy while no copy at all is made.
+    private static let copyTimeout: Duration = .seconds(5)
+    /// How long it waits behind other senders.
+    package static let copyLimit: Duration = .seconds(20)
     /// All queues of a member together may have this many times the limit of one.
     private static let limitOfAll: Int = 4
     private static let queueLimit: Int = 10_000
@@ -71,7 +75,9 @@ package struct Holder: Sendable {
     private var name: String { exchange.requests.replica.name }
 
     package var nextDeadline: Instant? {
-        [exchange.nextDeadline, workers.nextDeadline, senders.first?.end].compactMap(\.self).min()
+        [exchange.nextDeadline, workers.nextDeadline, senders.lazy.map(\.end).min()].compactMap(
+            \.self
+        ).min()
     }
 
     package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
@@ -104,8 +110,9 @@ package struct Holder: Sendable {
             outputs.append(.answer(reply, to: ticket))
         case .reply(let reply, let member):
             let copied = Set(try exchange.receive(reply, from: member, in: &table, at: now))
-            for index in senders.indices {
+            for index in senders.indices where !copied.isEmpty {
                 senders[index].uncopied.removeAll(where: copied.contains)
+                senders[index].end = min(now + Self.copyTimeout, senders[index].latest)
             }
             if reply == nil { workers.wakeAll() }
         case .stop(let refusesAll):
@@ -244,7 +251,8 @@ package struct Holder: Sendable {
                 queue: queue,
                 uncopied: uncopied,
                 isRepeated: new.count < jobs.count,
-                end: now + Self.copyTimeout
+                end: now + Self.copyTimeout,
+                latest: now + Self.copyLimit
             )
         )
         return nil

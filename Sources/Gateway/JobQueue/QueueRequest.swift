@@ -45,6 +45,15 @@ package struct QueueRequest: Equatable, Sendable {
         self.action = action
     }
 
+    /// How long a holder may wait with its reply, for jobs or for their second copy.
+    package var wait: Duration {
+        switch action {
+        case .add: Holder.copyLimit
+        case .lease(_, _, let wait, _): wait
+        default: .zero
+        }
+    }
+
     /// About the bytes that the request holds, or makes the disk write.
     package var size: Int {
         switch action {

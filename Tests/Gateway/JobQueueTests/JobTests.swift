@@ -29,6 +29,20 @@ import Testing
         return requests.lease(from: "q", limit: 1, for: .seconds(30), in: &table, at: now).first
     }
 
+    @Test func `ids and tokens are read as they are written, and belong to one queue`() {
+        var ids = JobIDs(chance: .max)
+        let all = ids.take(2, for: "mail") + ids.take(1, for: "mail")
+        #expect(all.sorted() == all && Set(all).count == 3)
+        #expect(all.allSatisfy { $0.isOf(queue: "mail") && !$0.isOf(queue: "maim") && !$0.hasKey })
+        #expect(all.map { Job.ID(jobText: $0.jobText.utf8) } == all)
+        let token = LeaseToken(job: all[0], lease: 12, member: "wéb.1 $")
+        #expect(LeaseToken(text: token.text) == token)
+        for text in ["", token.text + "0", "x" + token.text.dropFirst(), all[0].jobText + ".-1.61"]
+        {
+            #expect(LeaseToken(text: text) == nil)
+        }
+    }
+
     @Test func `by default the first pause is at most 10 s, and a job outlasts a day`() {
         let options = JobOptions()
         let firsts = (0..<200).map { options.pause(after: 1, of: $0) }

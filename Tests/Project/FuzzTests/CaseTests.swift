@@ -36,6 +36,7 @@ import Testing
         Target(name: "answer", check: AnswerProperties.check),
         Target(name: "state", check: StateProperties.check),
         Target(name: "record", check: ServiceRecordProperties.check),
+        Target(name: "jobs", check: JobProperties.check),
         Target(name: "services", check: ServiceTagProperties.check),
     ]
 

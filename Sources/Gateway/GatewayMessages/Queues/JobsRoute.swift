@@ -27,17 +27,20 @@ struct JobsRoute: Sendable {
             ?? client.newIDs(jobs.count, for: queue)
         for index in jobs.indices { jobs[index].id = ids[index] }
         let adding = QueueRequest(.add(jobs, minCopies: minCopies), in: queue)
-        return .task(.holder()) { () async throws(Problem) in
+        return .task(.holder(after: Holder.copyLimit, isSafe: key != nil)) {
+            () async throws(Problem) in
             switch try await client.ask(adding) {
             case (.added(let copies, let isRepeated), let member):
-                guard copies >= minCopies else { throw .copyMissing(at: member) }
+                guard copies >= minCopies else {
+                    throw .copyMissing(at: member, hasKey: key != nil)
+                }
                 let body = AddedJobsBody(queue: queue, ids: ids.map(\.jobText), copies: copies)
                 var response = Response(json: body, capacity: 128 + 36 * ids.count)
                 if isRepeated, key != nil { response.fields.append(Idempotency.replayed, "true") }
                 return response
             case (.refused(let refusal, let limit), let member):
                 throw .refusal(refusal, limit: limit, of: queue, at: member)
-            case (_, let member): throw .holderUnavailable([member])
+            case (_, let member): throw .holderUnavailable([member], isSafe: key != nil)
             }
         }
     }
@@ -67,9 +70,11 @@ struct JobsRoute: Sendable {
 
 extension Deadline {
     /// For work that looks for a holder for the last time after `wait`.
-    static func holder(after wait: Duration = .zero, cancelsWork: Bool = false) -> Deadline {
+    static func holder(after wait: Duration = .zero, cancelsWork: Bool = false, isSafe: Bool = true)
+        -> Deadline
+    {
         let time = wait + QueueClient.timeout + QueueClient.callTimeout + .seconds(1)
-        return Deadline(time, or: .holderUnavailable([]), cancelsWork: cancelsWork)
+        return Deadline(time, or: .holderUnavailable([], isSafe: isSafe), cancelsWork: cancelsWork)
     }
 }
 

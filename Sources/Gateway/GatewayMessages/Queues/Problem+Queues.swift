@@ -16,12 +16,14 @@ extension Problem {
         retry: .afterOneSecond
     )
 
-    static func holderUnavailable(_ members: [String]) -> Problem {
+    /// - `isSafe`: whether a repetition cannot add jobs twice.
+    static func holderUnavailable(_ members: [String], isSafe: Bool = true) -> Problem {
         let subject = members.isEmpty ? "No holder" : "No holder of the queue (\(list(members)))"
         let detail =
             "\(subject) has answered; the request may have been carried out. pingctl doctor "
             + "looks for the cause."
-        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: .afterOneSecond)
+        let retry: Retry = isSafe ? .afterOneSecond : .useless
+        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: retry)
             .with(\.members, members.isEmpty ? nil : members)
     }
 
@@ -46,12 +48,17 @@ extension Problem {
     )
 
     /// The jobs are stored, but not as often as their sender has demanded.
-    static func copyMissing(at member: String) -> Problem {
+    static func copyMissing(at member: String, hasKey: Bool) -> Problem {
         let detail =
             "The jobs are only on the disk of \"\(member)\", and will run, because the second "
             + "holder has not confirmed them. Repeat the request only with an Idempotency-Key."
-        return Problem(.serviceUnavailable, "copy-missing", detail, retry: .possible)
-            .with(\.members, [member])
+        return Problem(
+            .serviceUnavailable,
+            "copy-missing",
+            detail,
+            retry: hasKey ? .possible : .useless
+        )
+        .with(\.members, [member])
     }
 
     static func refusal(

@@ -20,7 +20,7 @@ final class QueueClient: Sendable {
     /// How long a request looks for a holder that answers.
     static let timeout: Duration = .seconds(10)
     /// How long one holder may take, beside the time for which it waits.
-    static let callTimeout: Duration = Holder.copyTimeout + .seconds(2)
+    static let callTimeout: Duration = .seconds(7)
     private static let retryPause: Duration = .milliseconds(50)
     /// The longest wait of one call; a longer one would not notice a holder that hangs.
     private static let longestWait: Duration = .seconds(30)
@@ -73,11 +73,10 @@ final class QueueClient: Sendable {
     ///
     /// Uses a task of its own, which `membersChanged` and `endWaits` can cancel.
     private func ask(_ member: String, _ request: QueueRequest) async -> QueueReply {
-        let wait: Duration? =
-            if case .lease(_, _, let wait, _) = request.action { wait } else { nil }
-        let task = Task { await call(member, request, within: (wait ?? .zero) + Self.callTimeout) }
+        let isLease = if case .lease = request.action { true } else { false }
+        let task = Task { await call(member, request, within: request.wait + Self.callTimeout) }
         let list: WritableKeyPath<Pending, Set<Task<QueueReply, Never>>> =
-            wait == nil ? \.others : \.leases
+            isLease ? \.leases : \.others
         pending.withLock { _ = $0[member, default: Pending()][keyPath: list].insert(task) }
         defer {
             pending.withLock { pending in
@@ -88,7 +87,7 @@ final class QueueClient: Sendable {
             }
         }
         // Either may have come before the task was listed.
-        if wait != nil && isEnding.load(ordering: .acquiring) || !access.roster.isPresent(member) {
+        if isLease && isEnding.load(ordering: .acquiring) || !access.roster.isPresent(member) {
             task.cancel()
         }
         return await withTaskCancellationHandler {
@@ -122,23 +121,28 @@ final class QueueClient: Sendable {
     /// Asks the first holder, then the second, until one has carried the request out.
     func ask(_ request: QueueRequest) async throws(Problem) -> (reply: QueueReply, member: String) {
         let end = ContinuousClock.now + Self.timeout
-        let isAdding = if case .add = request.action { true } else { false }
+        let added: Job.ID? =
+            if case .add(let jobs, _) = request.action { jobs.first?.id } else { nil }
         var mayBeDone = false
         while true {
             let members = try view().members
             let asked =
-                isAdding ? members.holders(of: request.queue) : members.servers(of: request.queue)
+                added != nil
+                ? members.holders(of: request.queue) : members.servers(of: request.queue)
             guard !asked.isEmpty || mayBeDone else { throw .noHolder }
             for member in asked where .now < end {
                 switch await ask(member, request) {
                 case .later: continue
                 case .failed: mayBeDone = true
                 // A refusal says that nothing was stored.
-                case .refused where mayBeDone: throw .holderUnavailable(asked)
+                case .refused where mayBeDone:
+                    throw .holderUnavailable(asked, isSafe: added?.hasKey != false)
                 case let reply: return (reply, member)
                 }
             }
-            guard await pause(Self.retryPause, before: end) else { throw .holderUnavailable(asked) }
+            guard await pause(Self.retryPause, before: end) else {
+                throw .holderUnavailable(asked, isSafe: !mayBeDone || added?.hasKey != false)
+            }
         }
     }
 

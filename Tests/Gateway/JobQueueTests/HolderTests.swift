@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import JobQueue
+import JobSimulation
+import TestSupport
+import Testing
+
+/// Holders whose calls arrive at once; the queue `q` ranks them as `ranked` does.
+private final class Holders {
+    let ranked: [String]
+    var now = Instant.origin
+    var tables: [String: MemoryTable] = [:]
+    var rooms: [String: Int] = [:]
+    /// Calls to these members fail, though gossip has them alive.
+    var silent: Set<String> = []
+    private var holders: [String: Holder] = [:]
+    private var members: [String: QueueMember] = [:]
+    private(set) var replies: [Holder.Ticket: QueueReply] = [:]
+    private var lastTicket: Holder.Ticket = 0
+    private var ids = JobIDs(chance: 7)
+
+    init(_ count: Int, limitBytes: Int = 1 << 20) {
+        var names = (1...count).map { "n\($0)" }
+        var ranked: [String] = []
+        while !names.isEmpty {
+            var view = QueueMembers()
+            let all = names.map { ($0, QueueMember(.holding, run: 1)) }
+            view.update(Dictionary(uniqueKeysWithValues: all), at: .origin)
+            ranked.append(view.holders(of: "q")[0])
+            names.removeAll(where: ranked.contains)
+        }
+        self.ranked = ranked
+        for name in ranked { members[name] = QueueMember(.holding, run: 1) }
+        for name in ranked { start(name, limitBytes: limitBytes) }
+    }
+
+    func start(_ name: String, disk: MemoryTable = MemoryTable(), limitBytes: Int = 1 << 20) {
+        let run = holders[name] == nil ? 1 : UInt64(2)
+        members[name] = QueueMember(.holding, run: run)
+        tables[name] = disk
+        let exchange = JobExchange(name: name, run: run, members: members, at: now)
+        holders[name] = Holder(exchange, limitBytes: limitBytes)
+    }
+
+    func kill(_ name: String) {
+        members[name]?.standing = .away
+        pass(.zero)
+    }
+
+    /// Lets every member that runs see the members, and do what is due.
+    func pass(_ time: Duration) {
+        now += time
+        let running = holders.keys.sorted().filter { members[$0]?.standing != .away }
+        for name in running { holders[name]?.setMembers(members, at: now) }
+        for name in running { step(name, nil) }
+    }
+
+    @discardableResult
+    func step(_ name: String, _ input: Holder.Input?) -> JobSyncReply? {
+        var room = rooms[name] ?? .max
+        if let input {
+            holders[name]?.take(
+                input,
+                diskRoom: &room,
+                in: &tables[name, default: MemoryTable()],
+                at: now
+            )
+        }
+        var answer: JobSyncReply?
+        for output in holders[name]?.advance(to: now, in: &tables[name, default: MemoryTable()])
+            ?? []
+        {
+            switch output {
+            case .reply(let reply, let ticket): replies[ticket] = QueueReply.read(reply.bytes)
+            case .answer(let reply, _): answer = JobSyncReply.read(reply.bytes)
+            case .call(let call, let member):
+                let received = silent.contains(member) ? nil : JobSyncCall.read(call.bytes)
+                let reply = received.flatMap { step(member, .call($0, from: name, 0)) }
+                step(name, .reply(reply, from: member))
+            }
+        }
+        return answer
+    }
+
+    func begin(_ action: QueueRequest.Action, at index: Int = 0) -> Holder.Ticket {
+        lastTicket += 1
+        let ticket = lastTicket
+        let request = QueueRequest.read(QueueRequest(action, in: "q").bytes)
+        step(ranked[index], request.map { .request($0, ticket) })
+        return ticket
+    }
+
+    func ask(_ action: QueueRequest.Action, at index: Int = 0) -> QueueReply? {
+        let ticket = begin(action, at: index)
+        return replies[ticket]
+    }
+
+    func jobs(_ count: Int, bytes: Int = 1, delay: Duration = .zero) -> [NewJob] {
+        var options = JobOptions()
+        options.delay = delay
+        let payload = [UInt8](repeating: 1, count: bytes)
+        return ids.take(count, for: "q").map { NewJob(id: $0, options: options, payload: payload) }
+    }
+
+    @discardableResult
+    func add(_ jobs: [NewJob], minCopies: Int = 1) -> QueueReply? {
+        ask(.add(jobs, minCopies: minCopies))
+    }
+
+    func wait(_ worker: String = "w", at index: Int = 0, limit: Int = 1) -> Holder.Ticket {
+        begin(
+            .lease(limit: limit, duration: .seconds(30), wait: .seconds(20), worker: worker),
+            at: index
+        )
+    }
+
+    func leased(_ ticket: Holder.Ticket) -> [LeaseToken]? {
+        guard case .leased(let jobs) = replies[ticket] else { return nil }
+        return jobs.map(\.token)
+    }
+
+    func count(at index: Int = 0) -> QueueCount? {
+        guard case .counts(let counts, _) = ask(.count, at: index) else { return nil }
+        return counts.first
+    }
+
+    /// The places in `ranked` of the running members that have the payload.
+    func disks(with job: NewJob) -> [Int] {
+        ranked.indices.filter {
+            members[ranked[$0]]?.standing != .away && tables[ranked[$0]]?.payload(job.id) != nil
+        }
+    }
+}
+
+/// What a holder does for its clients, beyond the exchange that the scenarios judge.
+@Suite(.scoped) struct HolderTests {
+    private let twice = QueueReply.added(copies: 2, isRepeated: false)
+    private let once = QueueReply.added(copies: 1, isRepeated: false)
+
+    @Test func `a holder that is alone says one copy, or stores nothing for minCopies`() {
+        let cluster = Holders(1)
+        #expect(cluster.add(cluster.jobs(1), minCopies: 2) == .refused(.tooFewHolders, limit: 0))
+        #expect(cluster.count() == nil)
+        #expect(cluster.add(cluster.jobs(1)) == once)
+        #expect(cluster.count()?.onOneDisk == 1)
+    }
+
+    @Test func `more jobs than one call carries are all copied before the confirmation`() {
+        let cluster = Holders(3)
+        let jobs = cluster.jobs(JobSyncCall.entryLimit + 1)
+        #expect(cluster.add(jobs) == twice)
+        #expect(jobs.allSatisfy { cluster.disks(with: $0) == [0, 1] })
+    }
+
+    @Test(arguments: [false, true])
+    func `a third member takes the copy that the second cannot, until that one can`(isFull: Bool) {
+        let cluster = Holders(3)
+        let second = cluster.ranked[1]
+        if isFull { cluster.rooms[second] = 0 } else { cluster.silent = [second] }
+        let job = cluster.jobs(1)
+        #expect(cluster.add(job) == twice)
+        #expect(cluster.disks(with: job[0]) == [0, 2])
+        cluster.rooms = [:]
+        cluster.silent = []
+        cluster.pass(.seconds(1))
+        #expect(cluster.disks(with: job[0]) == [0, 1])
+    }
+
+    @Test func `minCopies works again once the only other holder has room`() {
+        let cluster = Holders(2)
+        cluster.rooms[cluster.ranked[1]] = 0
+        #expect(cluster.add(cluster.jobs(1)) == once)
+        _ = cluster.ask(.acknowledge(cluster.leased(cluster.wait()) ?? []))
+        cluster.pass(.seconds(1))
+        #expect(cluster.add(cluster.jobs(1), minCopies: 2) == .refused(.tooFewHolders, limit: 0))
+        cluster.rooms = [:]
+        cluster.pass(.seconds(1))
+        #expect(cluster.add(cluster.jobs(1), minCopies: 2) == twice)
+    }
+
+    @Test func `a full queue stores no job of a request, and has room after an acknowledgement`() {
+        let cluster = Holders(2, limitBytes: 3_000)
+        #expect(cluster.add(cluster.jobs(1, bytes: 1_000)) == twice)
+        let two = cluster.jobs(2, bytes: 1_000)
+        #expect(cluster.add(two) == .refused(.queueFull, limit: 3_000))
+        #expect(cluster.count()?.waiting == 1)
+        _ = cluster.ask(.acknowledge(cluster.leased(cluster.wait()) ?? []))
+        #expect(cluster.add(two) == twice)
+        cluster.rooms[cluster.ranked[0]] = 10
+        #expect(cluster.add(cluster.jobs(1)) == .refused(.diskFull, limit: 0))
+    }
+
+    @Test func `a key is known for a day after its job is done, also to the second holder`() {
+        func keyed(_ count: Int, payloads: UInt8) -> [NewJob] {
+            let (key, hash) = ([UInt8](repeating: 9, count: 32), [payloads, 0, 0])
+            return JobIDs.keyed(count, key: key, payloads: hash, for: "q")
+                .map { NewJob(id: $0, options: JobOptions(), payload: [payloads]) }
+        }
+        let cluster = Holders(2)
+        #expect(cluster.add(keyed(3, payloads: 1)) == twice)
+        _ = cluster.ask(.acknowledge(cluster.leased(cluster.wait(limit: 3)) ?? []))
+        cluster.pass(.seconds(23 * 3_600))
+        #expect(cluster.add(keyed(1, payloads: 2)) == .refused(.keyReused, limit: 3))
+        let again = cluster.ask(.add(keyed(3, payloads: 1), minCopies: 2), at: 1)
+        #expect(again == .added(copies: 2, isRepeated: true))
+        #expect(cluster.count() == nil && cluster.count(at: 1) == nil)
+        cluster.pass(.seconds(2 * 3_600))
+        #expect(cluster.tables.values.allSatisfy { $0.isEmpty })
+    }
+
+    @Test func `workers get jobs in the order of their arrival, and one that has gone gets none`() {
+        let cluster = Holders(2)
+        let waits = ["a", "b", "c"].map { cluster.wait($0) }
+        #expect(cluster.count()?.workers == 3)
+        cluster.step(cluster.ranked[0], .cancel(waits[0]))
+        let (job, later) = (cluster.jobs(1), cluster.jobs(1, delay: .seconds(5)))
+        cluster.add(later + job)
+        #expect(waits.map { cluster.leased($0)?.map(\.job) } == [nil, [job[0].id], nil])
+        let count = cluster.count()
+        #expect([count?.waiting, count?.running, count?.delayed, count?.workers] == [0, 1, 1, 2])
+        cluster.pass(.seconds(5))
+        #expect(cluster.leased(waits[2])?.map(\.job) == [later[0].id])
+        let idle = cluster.wait()
+        cluster.pass(.seconds(20))
+        #expect(cluster.leased(idle) == [])
+    }
+
+    @Test func `a lease that has run out counts as waiting, and its token is called outdated`()
+        throws
+    {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(1))
+        let first = try #require(cluster.leased(cluster.wait()))
+        cluster.pass(.seconds(45))
+        let count = try #require(cluster.count())
+        #expect([count.waiting, count.running, count.workers] == [1, 0, 0])
+        #expect(count.oldest == .seconds(15))
+        #expect(cluster.leased(cluster.wait())?.first?.lease == 2)
+        #expect(cluster.ask(.release(first, delay: nil)) == .outcomes([.outdated]))
+        #expect(cluster.count()?.running == 1)
+        #expect(cluster.ask(.acknowledge(first)) == .outcomes([.outdated]))
+        #expect(cluster.count()?.running == 0)
+    }
+
+    @Test func `the second holder counts and serves the jobs of a dead first one`() {
+        let cluster = Holders(3)
+        cluster.add(cluster.jobs(2))
+        #expect(cluster.count(at: 1) == nil)
+        cluster.kill(cluster.ranked[0])
+        #expect(cluster.count(at: 1)?.waiting == 2 && cluster.count(at: 1)?.onOneDisk == 2)
+        #expect(cluster.leased(cluster.wait(at: 1))?.count == 1)
+        cluster.pass(.seconds(60))
+        #expect(cluster.count(at: 1)?.onOneDisk == 0)
+    }
+
+    @Test func `a disk that is started under another name keeps its jobs`() {
+        let former = Holders(1)
+        let job = former.jobs(1)
+        former.add(job)
+        former.start("renamed", disk: former.tables[former.ranked[0]] ?? MemoryTable())
+        former.kill(former.ranked[0])
+        #expect(former.tables["renamed"]?.payload(job[0].id) == job[0].payload)
+        #expect(former.tables["renamed"]?.tally.primaries == ["renamed": 1])
+    }
+
+    @Test func `a clone of a holder drops its jobs, so that it does not run them later`() {
+        let cluster = Holders(3)
+        let job = cluster.jobs(1)
+        cluster.add(job)
+        cluster.start(cluster.ranked[2], disk: cluster.tables[cluster.ranked[0]] ?? MemoryTable())
+        cluster.pass(.zero)
+        #expect(cluster.disks(with: job[0]) == [0, 1])
+    }
+
+    @Test func `a holder that stops sends its workers to another member`() {
+        let cluster = Holders(2)
+        let waiting = cluster.wait()
+        cluster.step(cluster.ranked[0], .stop(refusesAll: false))
+        #expect(cluster.replies[waiting] == .later && cluster.add(cluster.jobs(1)) == twice)
+        cluster.step(cluster.ranked[0], .stop(refusesAll: true))
+        #expect(cluster.add(cluster.jobs(1)) == .later)
+    }
+}
