@@ -55,8 +55,10 @@ run_stored_pair() {
     wait_for 10 knows_all $((base + to_http + 1)) 2
 }
 
-# run_nats NAME OFFSET OTHER-OFFSET: a server with JetStream, on the ports that a node would have.
+# run_nats NAME OFFSET OTHER-OFFSET...: a server with JetStream, on the ports of a node.
 run_nats() {
+    local offset routes=()
+    for offset in "${@:3}"; do routes+=("\"nats://127.0.0.1:$((base + offset))\","); done
     cat > "$scratch/$1.conf" <<TEXT
 server_name: $1
 server_tags: [$1]
@@ -65,7 +67,7 @@ jetstream { store_dir: "$scratch/stores/$1" }
 cluster {
     name: bench
     listen: 127.0.0.1:$((base + $2))
-    routes: ["nats://127.0.0.1:$((base + $3))"]
+    routes: [${routes[*]}]
 }
 TEXT
     "$(command -v nats-server || echo /usr/sbin/nats-server)" --config "$scratch/$1.conf" \

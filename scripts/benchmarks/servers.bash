@@ -123,7 +123,7 @@ end_started() {
 # All at once: many that leave one after the other would tell each other about it for minutes.
 end_all_nodes() {
     {
-        kill -KILL "${started[@]}"
+        kill -KILL "${started[@]}" || true
         wait "${started[@]}" || true
     } 2> /dev/null
     started=()
