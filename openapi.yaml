@@ -65,6 +65,8 @@ tags:
     description: Members and their state.
   - name: messages
     description: Messages, events, queries and calls.
+  - name: queues
+    description: Jobs that any worker may do.
   - name: node
     description: The node itself.
 
@@ -919,7 +921,7 @@ paths:
             schema: { type: string, format: binary }
             example: |
               {"to":"node2","text":"first"}
-              {"to":"node2","json":{"job":17}}
+              {"to":"node2","json":{"page":17}}
       responses:
         '200':
           description: Every copy came as far as asked or failed, and not all failed.
@@ -1498,6 +1500,436 @@ paths:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
         '409': { $ref: '#/components/responses/NoJournal' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues:
+    get:
+      operationId: listQueues
+      summary: The queues that have jobs or workers
+      description: >-
+        The node asks every member that holds queues. `notKnown` names those that may have more
+        jobs, and are away or did not answer.
+      tags: [queues]
+      responses:
+        '200':
+          description: The queues, sorted by name.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/QueueList' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}:
+    get:
+      operationId: getQueue
+      summary: The jobs, workers and holders of a queue
+      description: >-
+        A queue without jobs and workers has zeros.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      responses:
+        '200':
+          description: The queue.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/JobQueue' }
+              example:
+                name: orders
+                waiting: 12
+                running: 2
+                delayed: 0
+                dead: 0
+                oldestSeconds: 3
+                workers: 2
+                holders: [node2, node1]
+                onOneDisk: 0
+                bytes: 4284
+                limitBytes: 1073741824
+                notKnown: []
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/jobs:
+    post:
+      operationId: addJobs
+      summary: Add jobs that any worker may do
+      description: |
+        The response comes when both holders of the queue have the jobs on disk. Each job runs at
+        least once. A queue needs no setting, and this node needs no disk.
+
+        **The body** is one job in JSON, lines of such jobs (`application/x-ndjson`), or the payload
+        itself (`application/octet-stream`). The parameters hold for the jobs without such a field.
+        A request has at most 10,000 jobs with 4 MiB of payloads, within `--http-max-body`.
+
+        **All lines are stored, or none.** If one is refused, `line` in the problem has its number.
+
+        **`Idempotency-Key`** makes a retry safe at any node. Here the key counts for one queue,
+        until 24 h after its jobs are done. A repetition gets the same ids, and
+        `Idempotency-Replayed: true`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - name: delay
+          in: query
+          description: The time until a worker may have a job.
+          schema: { $ref: '#/components/schemas/JobDelay' }
+        - name: ttl
+          in: query
+          description: The time after the delay from which a job becomes a dead letter.
+          schema: { $ref: '#/components/schemas/JobLifetime' }
+        - name: attempts
+          in: query
+          description: The leases after which a job becomes a dead letter.
+          schema: { $ref: '#/components/schemas/JobAttempts' }
+        - name: backoff
+          in: query
+          description: The longest pause after the first failure.
+          schema: { $ref: '#/components/schemas/JobBackoff' }
+        - name: minCopies
+          in: query
+          description: With 2, the request fails unless two disks have the jobs.
+          schema: { type: integer, minimum: 1, maximum: 2 }
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/NewJob' }
+            example: { json: { order: 17 } }
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        '200':
+          description: The jobs are stored.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/AddedJobs' }
+              example: { queue: orders, ids: [1f0c9a5e3b7d42a80000000001c4e1d2], copies: 2 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '413':
+          description: >-
+            `payload-too-large`: a payload has more than 1 MiB. `batch-too-large` or
+            `body-too-large`: the request is beyond its limits. Nothing was stored.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '422':
+          description: >-
+            `idempotency-key-reused`: the key belongs to other payloads.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '503':
+          description: >-
+            `no-holder`, `holder-unavailable` or `members-not-known`, as for every queue. With
+            `minCopies=2` also `too-few-holders`: nothing was stored; or `copy-missing`: only the
+            first holder has stored the jobs.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        '507':
+          description: >-
+            `queue-full`: the queue, all queues of its holder, or its disk is full. Nothing was
+            stored.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/lease:
+    post:
+      operationId: leaseJobs
+      summary: Wait for jobs, and take them for a time
+      description: >-
+        Jobs go out in the order in which they became due, to the worker that has waited longest. A
+        lease that ends without an acknowledgement is a failed attempt. A response ends early with
+        the job that brings its payloads to 2 MiB.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - name: limit
+          in: query
+          description: The most jobs in the response.
+          schema: { type: integer, minimum: 1, maximum: 1000, default: 1 }
+        - name: wait
+          in: query
+          description: How long to wait for a job. The default is `30s`.
+          schema: { $ref: '#/components/schemas/Duration' }
+        - $ref: '#/components/parameters/JobLease'
+        - $ref: '#/components/parameters/JobWorker'
+      responses:
+        '200':
+          description: The jobs; empty if the wait has ended.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/LeasedJobs' }
+              example:
+                queue: orders
+                jobs:
+                  - id: 1f0c9a5e3b7d42a80000000001c4e1d2
+                    token: 1f0c9a5e3b7d42a80000000001c4e1d2.1.6e6f646531
+                    attempt: 1
+                    attempts: 60
+                    bytes: 2
+                    text: '17'
+                    base64: MTc=
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/ack:
+    post:
+      operationId: acknowledgeJobs
+      summary: Finish jobs
+      description: >-
+        A job is finished also if its lease has ended; `expired` then lists the token.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/JobTokens' }
+            example: { tokens: [1f0c9a5e3b7d42a80000000001c4e1d2.1.6e6f646531] }
+      responses:
+        '200':
+          description: The jobs are finished.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/JobTokensResult' }
+              example: { done: 1, expired: [] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/extend:
+    post:
+      operationId: extendLeases
+      summary: Keep jobs for longer
+      description: >-
+        Each lease lasts for `lease` from now on. Nothing changes for the tokens in `expired`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - $ref: '#/components/parameters/JobLease'
+        - $ref: '#/components/parameters/JobWorker'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/JobTokens' }
+            example: { tokens: [1f0c9a5e3b7d42a80000000001c4e1d2.1.6e6f646531] }
+      responses:
+        '200':
+          description: At least one lease was extended.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/JobTokensResult' }
+              example: { done: 1, expired: [] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/LeaseExpired' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/release:
+    post:
+      operationId: releaseJobs
+      summary: End attempts as failed
+      description: >-
+        Each job pauses, or becomes a dead letter after its last attempt. Nothing changes for the
+        tokens in `expired`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - name: delay
+          in: query
+          description: The pause, in place of the one that the job's `backoff` gives.
+          schema: { $ref: '#/components/schemas/JobDelay' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/JobTokens' }
+            example: { tokens: [1f0c9a5e3b7d42a80000000001c4e1d2.1.6e6f646531] }
+      responses:
+        '200':
+          description: At least one job was released.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/JobTokensResult' }
+              example: { done: 1, expired: [] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/LeaseExpired' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/dead:
+    get:
+      operationId: listDeadJobs
+      summary: 'Dead letters: jobs that are out of attempts or time'
+      description: >-
+        They stay until they are retried or discarded, and count towards the queue's limit. To
+        continue, set `after` to the last `id`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - name: after
+          in: query
+          description: Only dead letters with a higher id.
+          schema: { $ref: '#/components/schemas/JobId' }
+        - name: limit
+          in: query
+          description: The most dead letters in the response.
+          schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
+      responses:
+        '200':
+          description: The dead letters, in the order of their ids.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeadJobs' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/retry:
+    post:
+      operationId: retryDeadJobs
+      summary: Run dead letters again
+      description: >-
+        The jobs get all their attempts and their `ttl` again. It needs the permission `operate`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/DeadJobsRequest' }
+            example: { all: true }
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeadJobsResult' }
+              example: { queue: orders, done: 3, unknown: [], left: 0 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/discard:
+    post:
+      operationId: discardDeadJobs
+      summary: Delete dead letters of a queue
+      description: >-
+        The jobs cannot be brought back. It needs the permission `operate`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/DeadJobsRequest' }
+            example: { all: true }
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DeadJobsResult' }
+              example: { queue: orders, done: 3, unknown: [], left: 0 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /jobs/drain:
+    post:
+      operationId: drainJobs
+      summary: Hand this node's jobs over to other members
+      description: >-
+        The node holds no queue until `POST /jobs/resume` or a restart. It responds when nothing
+        more can be handed over, or after `timeout`. It needs the permission `operate`.
+      tags: [queues]
+      parameters:
+        - name: timeout
+          in: query
+          description: The longest time until the response. The default is `30s`.
+          schema: { $ref: '#/components/schemas/Duration' }
+      responses:
+        '200':
+          description: What is left on this node.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Holding' }
+              example: { holding: false, jobs: 0, onlyHere: 0 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /jobs/resume:
+    post:
+      operationId: resumeJobs
+      summary: Hold queues again after a drain
+      description: >-
+        It needs the permission `operate`.
+      tags: [queues]
+      responses:
+        '200':
+          description: Whether the node holds queues now.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Holding' }
+              example: { holding: true, jobs: 0, onlyHere: 0 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
@@ -3476,7 +3908,7 @@ paths:
   /leave/preview:
     get:
       operationId: previewLeave
-      summary: The messages that a leave would strand
+      summary: The messages and jobs that a leave would strand
       description: It changes nothing, and needs the permission `operate`, as the leave does.
       tags: [cluster]
       responses:
@@ -3501,7 +3933,8 @@ paths:
         after `timeout`; then `told` is false. It finishes open requests and exits with code 0.
         Further requests meanwhile get the same response. A leave cannot be cancelled.
         With `--public-ready-path`, that path fails first, for half of `timeout` at most.
-        `stranded` counts the messages that stay on its disk; it is absent if the disk fails.
+        The node hands its jobs over within `timeout`. `stranded` counts the messages and jobs that
+        only its disk has; it is absent if the disk fails.
       tags: [cluster]
       parameters:
         - name: timeout
@@ -3737,7 +4170,7 @@ components:
       scheme: bearer
       description: >-
         Required if the node was started with `--http-token-file`, except for `/healthz` and
-        `/readyz`. A token that is limited to services permits only requests to those.
+        `/readyz`. A token that is limited to services or queues permits only requests to those.
 
   parameters:
     ServiceName:
@@ -3830,6 +4263,25 @@ components:
       schema:
         type: string
         pattern: '^([!#-~][!-~]{0,254}|"([!#-\[\]-~]|\\["\\]){1,255}")$'
+    QueueName:
+      name: name
+      in: path
+      required: true
+      description: The name of the queue.
+      schema: { type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }
+      example: orders
+    JobLease:
+      name: lease
+      in: query
+      description: How long the worker has the jobs, from `1s` to `12h`. The default is `30s`.
+      schema: { $ref: '#/components/schemas/Duration' }
+    JobWorker:
+      name: worker
+      in: query
+      description: >-
+        A name of up to 128 bytes, by which workers are counted. Without it, all workers at one node
+        count as one.
+      schema: { type: string, minLength: 1, maxLength: 128 }
     IfNoneMatch:
       name: If-None-Match
       in: header
@@ -3892,6 +4344,21 @@ components:
             detail: This request needs a data directory; start the node with --data-dir.
             code: no-journal
             retryable: false
+    NoHolder:
+      description: >-
+        `no-holder`: no live member holds queues; nothing was done. `holder-unavailable`: no holder
+        answered within 10 s; the request may have been carried out. `members-not-known`: the node
+        has not found its cluster yet.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    LeaseExpired:
+      description: >-
+        `lease-expired`: the job of every token has been released, leased again, finished or given
+        up since. Nothing was changed.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
     NotModified:
       description: The client's copy is up to date.
       headers:
@@ -4448,7 +4915,7 @@ components:
         not be false. Members without lanes, and pingd up to 0.3.0, get only the payload.
       type: string
       pattern: '^[!-~]{1,255}$'
-      example: jobs
+      example: mail
     SendWait:
       type: string
       enum: [sent, delivered]
@@ -5419,6 +5886,234 @@ components:
           description: With `to`, the copies that follow their key.
         followingBytes: { type: integer, format: int64, minimum: 0, description: Their size. }
 
+    JobId:
+      type: string
+      description: The same in every attempt.
+      pattern: '^[0-9a-f]{32}$'
+    JobDelay:
+      type: string
+      description: From `0s` to `8760h`, which is 365 days.
+      pattern: '^[0-9]{1,10}(ms|s|m|h)$'
+    JobLifetime:
+      type: string
+      description: From `1s` to `8760h`. The default is `168h`.
+      pattern: '^[0-9]{1,10}(ms|s|m|h)$'
+    JobBackoff:
+      type: string
+      description: >-
+        Up to `24h`; the default is `10s`. It doubles with each failure, up to an hour or its first
+        value. Each pause is between half of it and all of it.
+      pattern: '^[0-9]{1,10}(ms|s|m|h)$'
+    JobAttempts:
+      type: integer
+      minimum: 1
+      maximum: 10000
+      description: The default is 60.
+    NewJob:
+      type: object
+      description: 'Exactly one payload of at most 1 MiB: `text`, `json` or `base64`.'
+      additionalProperties: false
+      properties:
+        text: { type: string, description: The payload is this text in UTF-8. }
+        json:
+          description: >-
+            The payload is this value, without white space. Null counts as missing if there is
+            another payload.
+        base64:
+          type: string
+          contentEncoding: base64
+          pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$'
+          description: The payload is these bytes.
+        delay: { $ref: '#/components/schemas/JobDelay' }
+        ttl: { $ref: '#/components/schemas/JobLifetime' }
+        attempts: { $ref: '#/components/schemas/JobAttempts' }
+        backoff: { $ref: '#/components/schemas/JobBackoff' }
+    AddedJobs:
+      type: object
+      required: [queue, ids, copies]
+      properties:
+        queue: { type: string }
+        ids:
+          type: array
+          items: { $ref: '#/components/schemas/JobId' }
+          description: One for each job, in their order.
+        copies:
+          type: integer
+          minimum: 1
+          maximum: 2
+          description: The disks that have every job; 1 if no second holder could be reached.
+    LeasedJobs:
+      type: object
+      required: [queue, jobs]
+      properties:
+        queue: { type: string }
+        jobs: { type: array, items: { $ref: '#/components/schemas/LeasedJob' } }
+    LeasedJob:
+      type: object
+      required: [id, token, attempt, attempts, bytes, base64]
+      properties:
+        id: { $ref: '#/components/schemas/JobId' }
+        token: { type: string, description: 'Names this lease in `ack`, `extend` and `release`.' }
+        attempt: { type: integer, minimum: 1, description: 1 for the first attempt. }
+        attempts: { $ref: '#/components/schemas/JobAttempts' }
+        bytes: { type: integer, minimum: 0, description: The size of the payload. }
+        text: { type: string, description: 'The payload, if it is UTF-8.' }
+        base64: { type: string, contentEncoding: base64, description: The payload. }
+    JobTokens:
+      type: object
+      required: [tokens]
+      additionalProperties: false
+      properties:
+        tokens:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items: { type: string }
+          description: Tokens that leases of this queue have returned.
+    JobTokensResult:
+      type: object
+      required: [done, expired]
+      properties:
+        done:
+          type: integer
+          minimum: 0
+          description: The tokens whose job was finished, or whose lease was extended or ended.
+        expired:
+          type: array
+          items: { type: string }
+          description: The tokens whose lease was over.
+    DeadJobs:
+      type: object
+      required: [queue, jobs, dead, notKnown]
+      properties:
+        queue: { type: string }
+        jobs: { type: array, items: { $ref: '#/components/schemas/DeadJob' } }
+        dead:
+          type: integer
+          minimum: 0
+          description: All dead letters of the queue.
+        notKnown:
+          type: array
+          items: { type: string }
+          description: Members that may have more jobs, and are away or did not answer.
+    DeadJob:
+      type: object
+      required: [id, reason, attempts, diedAt, bytes, base64]
+      properties:
+        id: { $ref: '#/components/schemas/JobId' }
+        reason: { type: string, enum: [attempts, ttl], description: What has run out. }
+        attempts: { type: integer, minimum: 0, description: How often the job was leased. }
+        diedAt: { type: string, format: date-time }
+        bytes: { type: integer, minimum: 0, description: The size of the payload. }
+        text: { type: string, description: 'The payload, if it is UTF-8.' }
+        base64: { type: string, contentEncoding: base64, description: The payload. }
+    DeadJobsRequest:
+      type: object
+      description: Either `ids` or `all`.
+      additionalProperties: false
+      properties:
+        ids:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items: { $ref: '#/components/schemas/JobId' }
+        all:
+          type: boolean
+          description: >-
+            True for all dead letters. Such a request works for 10 s at most; if its response has
+            `after`, repeat it with that field.
+        after: { $ref: '#/components/schemas/JobId' }
+    DeadJobsResult:
+      type: object
+      required: [queue, done, unknown, left]
+      properties:
+        queue: { type: string }
+        done:
+          type: integer
+          minimum: 0
+          description: The dead letters that were retried or discarded.
+        unknown:
+          type: array
+          items: { type: string }
+          description: The given ids that name no dead letter.
+        left:
+          type: integer
+          minimum: 0
+          description: The dead letters that the queue still has.
+        after: { $ref: '#/components/schemas/JobId' }
+    JobQueue:
+      type: object
+      required: [name, waiting, running, delayed, dead, workers, holders, onOneDisk, bytes]
+      properties:
+        name: { type: string }
+        waiting:
+          type: integer
+          minimum: 0
+          description: Jobs that a worker could have now.
+        running:
+          type: integer
+          minimum: 0
+          description: Jobs that a worker has.
+        delayed:
+          type: integer
+          minimum: 0
+          description: Jobs whose delay, or whose pause after a failure, is not over.
+        dead:
+          type: integer
+          minimum: 0
+          description: Dead letters.
+        oldestSeconds:
+          type: integer
+          minimum: 0
+          description: How long the first waiting job has been due; absent if no job waits.
+        workers:
+          type: integer
+          minimum: 0
+          description: Those that wait, have a lease, or had one in the last 5 s.
+        holders:
+          type: array
+          items: { type: string }
+          description: The members that store the queue; the first serves it.
+        onOneDisk:
+          type: integer
+          minimum: 0
+          description: Jobs and dead letters that only one reachable member has.
+        bytes:
+          type: integer
+          format: int64
+          minimum: 0
+          description: What counts towards `limitBytes`.
+        limitBytes:
+          type: integer
+          format: int64
+          minimum: 0
+          description: The `--queue-bytes` of the first holder; absent if it is not known.
+        notKnown:
+          type: array
+          items: { type: string }
+          description: As in `GET /queues`, which has it once for all queues.
+    QueueList:
+      type: object
+      required: [queues, notKnown]
+      properties:
+        queues: { type: array, items: { $ref: '#/components/schemas/JobQueue' } }
+        notKnown:
+          type: array
+          items: { type: string }
+          description: Members that may have more jobs, and are away or did not answer.
+    Holding:
+      type: object
+      required: [holding, jobs, onlyHere]
+      properties:
+        holding: { type: boolean, description: Whether the node holds queues. }
+        jobs:
+          type: integer
+          minimum: 0
+          description: The jobs and dead letters on this node's disk.
+        onlyHere:
+          type: integer
+          minimum: 0
+          description: Those of them that no other reachable member has.
     Stranded:
       type: object
       required: [inbox, deadLetters, outbox]
@@ -5432,6 +6127,10 @@ components:
           type: integer
           minimum: 0
           description: Copies of durable messages that wait for their recipient.
+        jobs:
+          type: integer
+          minimum: 0
+          description: Jobs of queues that no other member has, or could take.
 
     ForgetPreview:
       type: object
@@ -5999,11 +6698,13 @@ components:
             - call-lost
             - call-over
             - consumer-topics-differ
+            - copy-missing
             - deadline
             - delivery-failed
             - expectation-failed
             - foreign-origin
             - head-too-large
+            - holder-unavailable
             - idempotency-key-in-flight
             - idempotency-key-interrupted
             - idempotency-key-reused
@@ -6017,6 +6718,7 @@ components:
             - keyring-full
             - keyring-not-saved
             - keys-changed
+            - lease-expired
             - lease-over
             - leaving
             - loop-detected
@@ -6029,6 +6731,7 @@ components:
             - method-not-allowed
             - misdirected-request
             - no-healthy-instance
+            - no-holder
             - no-journal
             - no-lane
             - no-live-member
@@ -6046,6 +6749,7 @@ components:
             - payload-too-large
             - primary-key
             - proxy-not-allowed
+            - queue-full
             - registration-not-allowed
             - request-timeout
             - server-busy
@@ -6053,6 +6757,7 @@ components:
             - shutting-down
             - timeout
             - tls-required
+            - too-few-holders
             - too-many-consumers
             - too-many-instances
             - unauthorized

@@ -49,6 +49,11 @@ CALLS = {
     "answerCall": [({}, 404)],
     "answerQuery": [({}, 404)],
     "discardDeadLetter": [({"number": 1}, 404)],
+    "addJobs": [({}, 200), ({"body": {"text": "later", "delay": "1h"}, "minCopies": 2}, 200)],
+    # These three get the token of `leaseJobs`, whose job the first one finishes.
+    "acknowledgeJobs": [({}, 200)],
+    "extendLeases": [({}, 409)],
+    "releaseJobs": [({}, 409)],
     "readMemberOfNode": [({"member": "node1"}, 200)],
     "leave": [({"timeout": "1s"}, 200)],
 }
@@ -227,6 +232,9 @@ def main():
                     failures.append(f"{name} {given}: {int(status)} {answer}")
                 if name == "sendMessage" and status == 200:
                     CALLS["getReceipt"] = [({"id": answer.id}, 200)]
+                if name == "leaseJobs" and status == 200:
+                    for later in "acknowledgeJobs", "extendLeases", "releaseJobs":
+                        CALLS[later][0][0]["body"] = {"tokens": [answer.jobs[0].token]}
         except Exception as error:  # pylint: disable=broad-exception-caught
             failures.append(f"{name}: {type(error).__name__}: {error}")
     for failure in failures:

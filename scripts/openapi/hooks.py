@@ -21,6 +21,10 @@ from scripts.openapi import events
 
 DURATION = re.compile(r"[0-9]{1,10}(ms|s|m|h)")
 KEY = "AAECAwQFBgcICQoLDA0ODw=="
+MILLISECONDS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000}
+# The least and the most seconds of the durations of jobs.
+JOB_TIMES = {"delay": (0, 365 * 86400), "ttl": (1, 365 * 86400), "backoff": (0, 86400),
+             "lease": (1, 12 * 3600)}
 TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+")
 
 
@@ -93,6 +97,8 @@ def filter_case(context, case):
         names.append(case.body.get("consumer"))
     if any(isinstance(name, str) and len(name.encode()) > 255 for name in names):
         return not is_valid(case)
+    if len(str(query.get("worker", "")).encode()) > 128:
+        return not is_valid(case)
     # A message has one recipient by its key, or some by their names, or by their nearness.
     if case.path == "/send" and is_valid(case):
         places = [part for part in (query, case.body) if isinstance(part, dict)]
@@ -129,6 +135,8 @@ def before_call(context, case, kwargs):
         text = urllib.parse.unquote(value) if isinstance(value, str) else ""
         if any(ord(character) < 0x20 or character == "\x7f" for character in text):
             case.path_parameters[name] = "nobody"
+    if case.path == "/queues/{name}/lease":
+        case.query = {"wait": "20ms", **(case.query or {})}
     if not is_valid(case):
         return
     # A body that is set is judged again, so leave those alone that the node does not read.
@@ -157,9 +165,13 @@ def before_call(context, case, kwargs):
     # Two different members have a distance.
     if case.path == "/rtt" and case.query.get("from", "node1") == case.query.get("to"):
         case.query = {"from": "node1", "to": "node2"}
-    waiting = ("/members", "/messages", "/rpc/next", "/queries/next")
+    waiting = ("/members", "/messages", "/rpc/next", "/queries/next", "/queues/{name}/lease")
     if case.path in waiting and "wait" in case.query:
         case.query["wait"] = "20ms"
+    if case.path.startswith("/queues/"):
+        keep_rules_of_queues(case)
+    if case.path == "/jobs/drain":
+        case.query = {"timeout": "20ms"}
     # The description has no words for "a duration, or a time that is not in the future".
     if case.path in ("/history", "/samples"):
         since = str(case.query.get("since", "1h"))
@@ -214,6 +226,32 @@ def before_call(context, case, kwargs):
     if case.body.get("reliable") is False:
         case.body.pop("wait", None)
     keep_lifetime_with_durable(case.body, True)
+
+
+def keep_rules_of_queues(case):
+    """Durations have ranges, a job has one payload, and only a node can make a token."""
+    body = case.body if isinstance(case.body, dict) else {}
+    for fields in case.query or {}, body:
+        for name in JOB_TIMES.keys() & fields.keys():
+            unit, (least, most) = DURATION.fullmatch(fields[name])[1], JOB_TIMES[name]
+            seconds = int(fields[name].removesuffix(unit)) * MILLISECONDS[unit] / 1000
+            if not least <= seconds <= most:
+                fields[name] = f"{most}s"
+    action = case.path.rpartition("/")[2]
+    if action == "jobs" and case.media_type == "application/json":
+        keep_one_payload(body)
+    if action in ("retry", "discard"):
+        case.body = {"ids": body["ids"]} if "ids" in body else {**body, "all": True}
+    if "tokens" in body:
+        queue = f"/queues/{case.path_parameters['name']}"
+        post(f"{queue}/jobs", {"text": "work"})
+        case.body = {"tokens": [post(f"{queue}/lease?wait=5s")["jobs"][0]["token"]]}
+
+
+def post(path, body=None):
+    data = json.dumps(body).encode() if body else b""
+    with urllib.request.urlopen(os.environ["PINGD_URL"] + path, data, timeout=30) as response:
+        return json.load(response)
 
 
 def without_zero_fractions(value):
