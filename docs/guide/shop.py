@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A shop that confirms an order as soon as its node has stored the job."""
+"""A shop that confirms an order as soon as the queue has stored its job."""
 
 import os
 import uuid
@@ -7,9 +7,12 @@ from pathlib import Path
 
 import flask
 import requests
+from requests.adapters import HTTPAdapter, Retry
 
 NODE = "http://127.0.0.1:8946"
 TOKEN = Path(os.environ["CREDENTIALS_DIRECTORY"], "token").read_text().strip()
+# The idempotency key makes it safe to repeat a POST.
+RETRY = Retry(total=3, backoff_factor=0.5, status_forcelist=[503], allowed_methods=["POST"])
 app = flask.Flask(__name__)
 
 
@@ -21,12 +24,10 @@ def front_page() -> str:
 @app.post("/orders")
 def place_order() -> tuple[dict[str, str], int]:
     order = {"id": str(uuid.uuid4()), "item": flask.request.form["item"]}
-    job = {
-        "to": {"meta": {"role": "worker"}, "owner": order["id"]},  # one of the workers
-        "durable": True,  # on disk until that worker's node has it
-        "follow": True,  # or until another has it, if that one dies
-        "json": order,
-    }
-    headers = {"Authorization": f"Bearer {TOKEN}"}
-    requests.post(f"{NODE}/send", json=job, headers=headers, timeout=20).raise_for_status()
+    headers = {"Authorization": f"Bearer {TOKEN}", "Idempotency-Key": order["id"]}
+    with requests.Session() as node:
+        node.mount(NODE, HTTPAdapter(max_retries=RETRY))
+        response = node.post(f"{NODE}/queues/orders/jobs", json={"json": order},
+                             headers=headers, timeout=20)
+    response.raise_for_status()
     return order, 201

@@ -13,6 +13,9 @@ from trial import Trial
 
 Action = Callable[[Trial, Host], None]
 WEBS, WORKERS = NAMES[:2], NAMES[2:]
+MONITOR = "back2"
+# The jobs that wait, at least, when a disk is destroyed.
+BACKLOG = 10
 
 
 def forwards_of(host: Host) -> Harm:
@@ -59,6 +62,14 @@ def cut(trial: Trial, host: Host, peers: list[str]) -> Iterator[None]:
         trial.stack.network.impair("cut", direction, "both", "drop", 0)
     yield
     trial.stack.network.mend("cut")
+
+
+@contextlib.contextmanager
+def without_power(trial: Trial, host: Host) -> Iterator[None]:
+    trial.stack.network.add_rule("power", f"ip saddr {host.address} drop")
+    host.power_off()
+    yield
+    trial.stack.network.mend("power")
 
 
 @contextlib.contextmanager
@@ -172,11 +183,55 @@ def stop_database(trial: Trial, host: Host) -> None:
 
 def lose_power(trial: Trial, host: Host) -> None:
     with trial.outage(host, all_of(host)) as outage:
-        trial.stack.network.add_rule("power", f"ip saddr {host.address} drop")
-        host.power_off()
-        hold(trial, outage)
-        trial.stack.network.mend("power")
+        with without_power(trial, host):
+            hold(trial, outage)
         host.boot()
+
+
+def destroy(trial: Trial, host: Host) -> None:
+    """Replaces a host and its disk by a new one, which gets all but its worker."""
+    stack = trial.stack
+    witness = next(other for other in stack.workers if other is not host)
+    expect("waiting jobs that are all on two disks", lambda: (
+        queue := stack.queue(witness)).get("waiting", 0) >= BACKLOG and not queue["onOneDisk"])
+    if host.name == DATABASE:
+        # The database's own backup. No worker runs, so it has every row.
+        host.run("runuser -u postgres -- pg_dump --data-only shop >rows.sql")
+    with trial.outage(host, all_of(host)) as outage:
+        with without_power(trial, host):
+            hold(trial, outage)
+            host.replace_disk()
+        host.boot()
+        witness.run(commands("Add a fifth host"))
+        host.run(commands("Start the cluster"))
+        if host.name in WEBS:
+            host.run(commands("Publish the shop"))
+        if host.name == DATABASE:
+            host.run(commands("Add the database") + "runuser -u postgres -- psql shop <rows.sql")
+        if host.name == MONITOR:
+            host.run(commands("Get alerts"))
+    expect("both shops", trial.is_whole)
+
+
+def destroy_in_turn(trial: Trial, hosts: list[Host]) -> None:
+    """No worker runs meanwhile, so the lost disks have confirmed orders without rows."""
+    for worker in trial.stack.workers:
+        worker.run("systemctl stop worker")
+    for host in hosts:
+        destroy(trial, host)
+    with trial.outage(trial.stack.hosts[DATABASE], Harm.DATABASE):
+        for worker in trial.stack.workers:
+            worker.run(commands("Add the workers") if worker in hosts else "systemctl start worker")
+
+
+def destroy_host(trial: Trial, host: Host) -> None:
+    destroy_in_turn(trial, [host])
+
+
+def destroy_holders(trial: Trial, host: Host) -> None:
+    """Destroys the two holders that this host names. Only repaired copies outlast both."""
+    holders = trial.stack.get(host, "/queues/orders")["holders"]
+    destroy_in_turn(trial, [trial.stack.hosts[name] for name in trial.chance.sample(holders, 2)])
 
 
 def cut_link(trial: Trial, host: Host) -> None:
@@ -195,7 +250,7 @@ def isolate(trial: Trial, host: Host) -> None:
     with trial.outage(host, all_of(host) & ~Harm.GATEWAY) as outage, cut(trial, host, others):
         hold(trial, outage)
         if host.name in WEBS:
-            # It must take orders also when it knows no living worker.
+            # It must take orders also when it knows no other holder.
             expect("the host to give up the others", lambda: len(others) == len(
                 trial.stack.get(host, "/members?state=dead").get("members", [])))
             time.sleep(CRASH_SECONDS)
@@ -203,7 +258,7 @@ def isolate(trial: Trial, host: Host) -> None:
 
 def lose_jobs(trial: Trial, host: Host) -> None:
     """The planted loss: acknowledges a job without doing it."""
-    host.run("systemctl stop worker; pingctl consume orders --count 1; systemctl start worker")
+    host.run("pingctl consume --queue orders --count 1")
 
 
 # Each action, with the hosts among which the seed draws.
@@ -215,6 +270,7 @@ PLANNED: list[tuple[Action, list[str]]] = [
 FAULTS: list[tuple[Action, list[str]]] = [
     (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),
     (kill_worker, WORKERS), (stop_database, [DATABASE]), (cut_link, WEBS), (cut_link, WORKERS[1:]),
+    (destroy_host, NAMES), (destroy_holders, NAMES),
     *((fault, names) for fault in (kill_node, freeze_node, lose_power, isolate)
       for names in (WEBS, WORKERS)),
 ]
@@ -222,5 +278,5 @@ ACTIONS = PLANNED + FAULTS
 # Every run begins with the rest of the guide and a crash, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (renew_certificate, "web2"), (rotate_keys, "web1"),
-    (add_fifth_host, "back3"), (add_alerts, "back2"), (kill_node, "web2"),
+    (add_fifth_host, "back3"), (add_alerts, MONITOR), (kill_node, "web2"),
 ]

@@ -99,6 +99,11 @@ class Stack:
         except (OSError, ValueError):
             return {}
 
+    def queue(self, host: Host) -> Any:
+        """The guide's queue, or an empty object unless that node knows all of it."""
+        queue = self.get(host, "/queues/orders")
+        return {} if queue.get("notKnown") else queue
+
     def sql(self, statement: str) -> list[str]:
         return self.hosts[DATABASE].run(
             f"runuser -u postgres -- psql -At shop -c \"{statement}\"").splitlines()
@@ -115,4 +120,4 @@ class Stack:
     def close(self) -> None:
         for host in self.hosts.values():
             host.power_off()
-            (host.folder / "log").write_text(host.journal("-o", "short-monotonic"))
+            host.save_log()

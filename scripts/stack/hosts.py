@@ -85,6 +85,17 @@ class Host:
         subprocess.run(["install", "-D", Path(__file__).with_name("apt.bash"),
                         self.folder / "usr/bin/apt"], check=True)
 
+    def replace_disk(self) -> None:
+        """Leaves the host, which must be off, as it was before its first boot."""
+        self.save_log()
+        for path in self.root, self.folder / "usr":
+            shutil.rmtree(path)
+        self.make_files()
+
+    def save_log(self) -> None:
+        with open(self.folder / "log", "a") as log:
+            log.write(self.journal("-o", "short-monotonic"))
+
     def boot(self) -> None:
         for group in self.groups:
             group.mkdir()

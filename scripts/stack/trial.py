@@ -84,7 +84,7 @@ class Trial:
         now = time.monotonic()
         expect("open requests", lambda: self.visitors.have_ended(before=now))
         self.seen.failed_jobs = [(host.name, *line) for host in self.stack.workers
-                                 for line in host.logged(r"^pingctl: message \d+")]
+                                 for line in host.logged(r"^pingctl: (job \w+ \(attempt|message \d+)")]
         refuse([*unexcused_failures(self.seen), *false_verdicts(self.seen)])
 
     def finish(self) -> None:
