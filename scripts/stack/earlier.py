@@ -19,7 +19,7 @@ from trial import Trial
 # A file of the guide, a pattern in it, and what that release needs there.
 CHANGES = [
     ("web.yaml", r"service-register: .*", "service-register: 127.0.0.1/32"),
-    ("tokens", "queue:orders", "read,send"),
+    ("tokens", "queue=orders", "read,send"),
     ("worker.service", "--queue orders", "orders --no-pings"),
     ("worker.yaml", r"\Z", "delivery-attempts: 1000\n"),
     ("shop.py", r'/queues/orders/jobs", json=\{',
