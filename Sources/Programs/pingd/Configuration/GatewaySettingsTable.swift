@@ -20,8 +20,8 @@ enum HTTPSettings: SettingGroup {
             .help(
                 "File of API tokens, one per line. Requests must present one, except for "
                     + "/healthz and /readyz. To "
-                    + "limit a token, list its permissions or services after it: TOKEN read,send "
-                    + "or TOKEN service=api,shop or TOKEN deploy=shop. Lines "
+                    + "limit a token, say after it what it may use: TOKEN read,send, "
+                    + "TOKEN service=api,shop, TOKEN deploy=shop or TOKEN queue=orders. Lines "
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),
