@@ -104,6 +104,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("DNS", "TextForms"),
         module("JobQueue", "Determinism", "TextForms"),
         module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
+        module("OutboxProtocol", "Determinism", deque, heap),
         module("ServiceRouting", "Determinism", "TextForms"),
         module(
             "Journal",
@@ -114,6 +115,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             "Counting",
             "Determinism",
             "TextForms",
+            "OutboxProtocol",
             deque
         ),
         // The layers of the API; each uses only earlier ones.
@@ -138,7 +140,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
-                "Serf", "TextForms", "Wire", "WireSecurity", "JobQueue", deque, logging,
+                "Serf", "TextForms", "Wire", "WireSecurity", "JobQueue", "OutboxProtocol", deque,
+                logging,
             ]
         ),
         .target(
@@ -243,6 +246,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("Findings", "Findings", "LinkDiagnosis"),
         tests("DNS", "DNS"),
         tests("JobQueue", "JobSimulation"),
+        tests("OutboxProtocol", "OutboxProtocol"),
         tests("ServiceRouting", "ServiceRouting"),
         tests("Journal", "Journal", "JobSimulation", "journal-writer"),
         tests("Gateway", "Gateway", "TestNodes"),

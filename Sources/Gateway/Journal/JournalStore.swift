@@ -17,6 +17,8 @@ package final class JournalStore: Sendable {
     package let limits: JournalLimits
     /// What this opening has noticed, if the journal is another member's or a copy.
     package let takeover: Takeover?
+    /// The identity of the outbox with which this opening has begun.
+    package let openingIdentity: UInt64
     private let clock: @Sendable () -> ClockReading
     let queue: JournalQueue
     private let remote: LoopRemote
@@ -47,6 +49,7 @@ package final class JournalStore: Sendable {
         let limits = limits.fitted(toDisk: file.bytes + DiskSpace(at: directory).free)
         path = file.path
         takeover = start.takeover
+        openingIdentity = start.state.identity
         self.limits = limits
         self.clock = clock
         queue = JournalQueue(limits: limits)

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Memberlist
+import OutboxProtocol
 import TestNodes
 import TestSupport
 import Testing
@@ -46,7 +47,7 @@ import Testing
     }
 
     private static func reply(highest: UInt64) -> [UInt8] {
-        OutboxReply(to: 0, [.init(identity: 0, highest: highest)]).bytes
+        OutboxReply(highest: highest).bytes
     }
 
     private func send(_ count: Int, _ query: String = "&wait=delivered&timeout=60s") throws {

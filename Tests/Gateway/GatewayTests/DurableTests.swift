@@ -6,6 +6,7 @@ import GatewayAPI
 import Glibc
 import Memberlist
 import Messaging
+import OutboxProtocol
 import TestNodes
 import TestSupport
 import Testing

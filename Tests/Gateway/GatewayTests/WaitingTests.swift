@@ -55,11 +55,11 @@ import Testing
     }
 }
 
-@Suite(.scoped) struct OutboxSenderTests {
+@Suite(.scoped) struct KeyedTasksTests {
     @Test func `a task that is woken during a step takes one more, and delays no other`()
         async
     {
-        let sender = OutboxSender()
+        let sender = KeyedTasks()
         let (steps, log) = AsyncStream<String>.makeStream()
         let (permits, gate) = AsyncStream<Void>.makeStream()
         let sendNext: @Sendable (String) async -> Bool = { member in
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `a task takes steps while there is more, and no wake is lost when it ends`() async {
-        let sender = OutboxSender()
+        let sender = KeyedTasks()
         let waiting = Mutex(0)
         let (sent, log) = AsyncStream<Void>.makeStream()
         let sendNext: @Sendable (String) async -> Bool = { _ in

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import OutboxProtocol
+
 @testable import Journal
 
 /// What a journal must do, in memory and in the plainest words.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import OutboxProtocol
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@
 
 import Findings
 import LinkDiagnosis
+import OutboxProtocol
 import ServiceRouting
 import TestSupport
 import Testing

@@ -36,7 +36,7 @@ final class EventOutbox: Sendable {
 
     private let access: NodeAccess
     private let journal: JournalStore?
-    private let sender = OutboxSender()
+    private let sender = KeyedTasks()
     private let state: Mutex<State>
 
     /// `unfinished` is `EventMarks.unfinishedOutbox` at the start.

@@ -40,7 +40,7 @@ final class KeyFollower: Sendable {
     private let roster: Roster
     private let receipts: DeliveryTracker
     private let waits: OutboxWaits
-    private let tasks: OutboxSender = OutboxSender()
+    private let tasks = KeyedTasks()
     private let state: Mutex<State> = Mutex(State())
 
     init(

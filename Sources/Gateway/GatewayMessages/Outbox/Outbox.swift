@@ -13,7 +13,7 @@ import Reactor
 
 /// Keeps durable messages in the journal until they are delivered, expire or are cancelled.
 ///
-/// `OutboxDelivery` sends them, and `OutboxResults` tells those who wait what became of each.
+/// `OutboxDriver` sends them, and `OutboxResults` tells those who wait what became of each.
 package final class Outbox: Sendable {
     /// What has become of an order that was stored.
     struct Stored: Sendable {
@@ -37,7 +37,7 @@ package final class Outbox: Sendable {
     private let roster: Roster
     private let logger: Logger
     private let results: OutboxResults
-    private let delivery: OutboxDelivery
+    private let delivery: OutboxDriver
     private let follower: KeyFollower
     private let expiry: Alarm = Alarm()
 
@@ -49,7 +49,7 @@ package final class Outbox: Sendable {
     ) {
         (self.journal, roster, self.logger) = (journal, access.roster, logger)
         results = OutboxResults(receipts, routes: access.node.routes)
-        delivery = OutboxDelivery(journal, access, results, logger)
+        delivery = OutboxDriver(journal, access, results, logger)
         follower = KeyFollower(journal, access.roster, receipts, results.waits)
     }
 
@@ -61,7 +61,7 @@ package final class Outbox: Sendable {
 
     /// For a node without a journal.
     package static var noReadings: Readings {
-        OutboxResults.noReadings + OutboxDelivery.noReadings + KeyFollower.noReadings
+        OutboxResults.noReadings + OutboxDriver.noReadings + KeyFollower.noReadings
             + Readings(JournalStatistics.metrics, of: nil)
     }
 

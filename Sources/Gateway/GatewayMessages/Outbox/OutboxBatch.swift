@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Journal
+import Memberlist
 import Messaging
+import OutboxProtocol
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
 /// (docs/internals/lane-protocol.md §8).
@@ -20,13 +21,13 @@ struct OutboxBatch: Equatable, Sendable {
     static let payloadLimit = 1 << 20
     /// The most events in a batch that this program sends.
     static let entries = 256
-    /// A batch that this program sends ends with the message whose payload reaches this size.
+    /// A batch of events ends with the event whose payload reaches this size.
     static let payloadBytes = 512 << 10
 
     /// The error for bytes that are not a batch; releases before 0.4.0 answer a topic so.
     static let refusal: String = "the request is not a batch of messages"
     /// The same error of 0.1.0.
-    static let firstRefusal: String = "this is no parcel"
+    fileprivate static let firstRefusal: String = "this is no parcel"
 
     var identity: UInt64
     var entries: [Entry]
@@ -95,18 +96,6 @@ struct OutboxBatch: Equatable, Sendable {
     }
 }
 
-/// The end of a batch in its outbox, and the call that has carried the batch.
-struct BatchEnd: Equatable, Sendable {
-    let identity: UInt64
-    /// The number of the last message.
-    let number: UInt64
-    /// Random for a call of `pingd.deliver-next`; 0 for one of `pingd.deliver`.
-    ///
-    /// Without it, a batch could follow a repetition of its predecessor, or other messages that a
-    /// copy of the journal has sent under the same numbers. It would then arrive twice.
-    var token: UInt64 = 0
-}
-
 /// What precedes the batch in a `pingd.deliver-next` call (docs/internals/lane-protocol.md §8).
 struct NextBatchHeader: Equatable, Sendable {
     /// The length in bytes.
@@ -141,31 +130,18 @@ struct NextBatchHeader: Equatable, Sendable {
     }
 }
 
-/// The reply to a batch: what the recipient had before of the sender's outboxes
-/// (docs/internals/lane-protocol.md §8).
-///
-/// It consists of the highest number of the batch's outbox (8 bytes), and of the identities of the
-/// sender's other outboxes (8 bytes each). Nodes of the first release reply with no bytes.
-struct OutboxReply: Equatable, Sendable {
-    /// The highest number that came before the batch under its identity; 0 for none.
-    var highest: UInt64 = 0
-    /// The identities of other outboxes from which messages have come.
-    var others: [UInt64] = []
-
-    /// - `known`: the outboxes of the sender, before the batch.
-    init(to identity: UInt64, _ known: [OutboxDuplicateFilter.Outbox]) {
-        highest = known.first { $0.identity == identity }?.highest ?? 0
-        others = known.map(\.identity).filter { $0 != identity }
-    }
-
+/// A reply consists of the highest number of the batch's outbox (8 bytes), and of the identities of
+/// the sender's other outboxes (8 bytes each). Nodes of the first release reply with no bytes.
+extension OutboxReply {
     /// Reads a reply; `nil` for other bytes.
     init?(_ bytes: [UInt8]) {
         var rest = bytes[...]
         guard bytes.count % 8 == 0, let highest = OutboxBatch.take(8, from: &rest) else {
             return nil
         }
-        self.highest = highest
+        var others: [UInt64] = []
         while let other = OutboxBatch.take(8, from: &rest) { others.append(other) }
+        self.init(highest: highest, others: others)
     }
 
     var bytes: [UInt8] {
@@ -198,4 +174,21 @@ struct InboxFull: Equatable, Sendable {
     }
 
     var text: String { "\(Self.word) \(held) \(highest)" }
+}
+
+extension OutboxCallResult {
+    /// Reads the error of a call with a batch; no other code compares the recipients' sentences.
+    init(_ error: CallError) {
+        self =
+            switch error {
+            case .failed(OutboxBatch.refusal), .failed(OutboxBatch.firstRefusal): .unreadable
+            case .failed(NextBatchHeader.refusal): .outOfOrder
+            case .failed(let text):
+                InboxFull(text).map { .inboxFull(held: $0.held, highest: $0.highest) } ?? .failed
+            case .unknownMethod: .unknownMethod
+            case .notCapable: .noLanes
+            case .busy: .busy
+            default: .failed
+            }
+    }
 }

@@ -6,6 +6,7 @@ package import GatewayCluster
 import Journal
 package import Memberlist
 import Messaging
+import OutboxProtocol
 import Reactor
 import Synchronization
 
@@ -161,41 +162,10 @@ extension CountName {
     package static let inboxFull: Self = "inbox-full"
 }
 
-/// The highest number that has come of each outbox, by which repeated messages are recognised.
-struct OutboxDuplicateFilter: Sendable {
-    /// The number of members; above it all are forgotten, and on a node without a journal a message
-    /// that is sent again may appear twice.
-    static let limit = 4_096
-    /// The number of outboxes of one member; above it the one silent longest is forgotten.
-    static let outboxesPerMember = 4
-
-    struct Outbox: Equatable, Sendable {
-        let identity: UInt64
-        var highest: UInt64
-    }
-
-    /// By member; the outbox that was heard last comes last.
-    private var outboxes: [String: [Outbox]] = [:]
-
-    /// The outboxes of a member; `nil` if nothing has come from it.
-    subscript(member: String) -> [Outbox]? { outboxes[member] }
-
-    /// Notes a message; true if this message or a later one of its outbox has come before.
+extension OutboxDuplicateFilter {
+    /// Notes a position of the journal; true if it or a later one of its outbox has come before.
     mutating func isRepeat(_ position: StreamPosition) -> Bool {
         guard case .outbox(let identity) = position.stream else { return false }
-        var known = outboxes[position.peer] ?? []
-        if known.last?.identity != identity {
-            let index = known.firstIndex { $0.identity == identity }
-            known.append(
-                index.map { known.remove(at: $0) } ?? Outbox(identity: identity, highest: 0)
-            )
-            if known.count > Self.outboxesPerMember { known.removeFirst() }
-        }
-        let last = known.count - 1
-        let isRepeat = known[last].highest >= position.sequence
-        known[last].highest = max(known[last].highest, position.sequence)
-        if outboxes.count >= Self.limit, outboxes[position.peer] == nil { outboxes = [:] }
-        outboxes[position.peer] = known
-        return isRepeat
+        return isRepeat(position.sequence, in: identity, of: position.peer)
     }
 }

@@ -3,6 +3,7 @@
 package import Counting
 import Journal
 import Memberlist
+import OutboxProtocol
 import Synchronization
 
 /// Reports what has become of durable messages: to waiting requests, as receipts, and as metrics.

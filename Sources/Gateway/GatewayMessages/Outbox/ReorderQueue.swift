@@ -2,6 +2,7 @@
 
 import GatewayRequests
 import Memberlist
+import OutboxProtocol
 import Synchronization
 
 /// Holds each call of `pingd.deliver-next` until the batch before it is stored.
@@ -12,8 +13,6 @@ final class ReorderQueue: Sendable {
         let bytes: Int
     }
 
-    /// The number of senders; above it all are forgotten, and begin again with `pingd.deliver`.
-    private static let senders: Int = 4_096
     /// Ends the wait of a call that states no timeout.
     private static let longestWait: Duration = .seconds(60)
 
@@ -24,24 +23,21 @@ final class ReorderQueue: Sendable {
     }
 
     private struct State: Sendable {
-        /// The last batch of each sender, if it was stored whole.
-        var ends: [String: BatchEnd] = [:]
+        var order = BatchSequence()
         var calls: [UInt64: WaitingCall] = [:]
         /// Tells each of `calls` whether its batch is the next one.
         var waiters: WaiterTable<UInt64, Bool> = WaiterTable()
         var lastKey: UInt64 = 0
 
-        /// Whether the batch before this call may still be stored.
-        func isEarly(_ call: WaitingCall) -> Bool {
-            guard let end = ends[call.sender], call.previous.token != 0 else { return false }
-            return end.identity == call.previous.identity && end.number < call.previous.number
+        func turn(of call: WaitingCall) -> BatchSequence.Turn {
+            order.turn(after: call.previous, of: call.sender)
         }
 
         /// Ends the wait of a call, unless it is early.
         mutating func release(_ key: UInt64) {
-            guard let call = calls[key], !isEarly(call) else { return }
+            guard let call = calls[key], turn(of: call) != .early else { return }
             calls[key] = nil
-            waiters.finish(key, with: ends[call.sender] == call.previous)
+            waiters.finish(key, with: turn(of: call) == .next)
         }
     }
 
@@ -65,7 +61,9 @@ final class ReorderQueue: Sendable {
     func wait(for previous: BatchEnd, of sender: String, bytes: Int) async throws(CallError) {
         let call = WaitingCall(sender: sender, previous: previous, bytes: bytes)
         let waiter: (UInt64, AsyncStream<Bool>)? = state.withLock { state in
-            guard !state.isEarly(call) || hasRoom(for: call, in: state) else { return nil }
+            guard state.turn(of: call) != .early || hasRoom(for: call, in: state) else {
+                return nil
+            }
             state.lastKey += 1
             let key = state.lastKey
             state.calls[key] = call
@@ -84,8 +82,7 @@ final class ReorderQueue: Sendable {
     /// Notes a sender's batch; `nil` if it was not stored whole, which fails the calls that wait.
     func note(_ end: BatchEnd?, of sender: String) {
         state.withLock { state in
-            if state.ends.count >= Self.senders, state.ends[sender] == nil { state.ends = [:] }
-            state.ends[sender] = end
+            state.order.note(end, of: sender)
             for (key, call) in state.calls where call.sender == sender { state.release(key) }
         }
     }

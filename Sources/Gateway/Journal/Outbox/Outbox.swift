@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import OutboxProtocol
+
 /// Durable messages that wait for their recipients.
 ///
-/// `POST /send` posts them, and `GatewayMessages/Outbox/OutboxDelivery` delivers them.
+/// `POST /send` posts them, and `GatewayMessages/Outbox/OutboxDriver` delivers them.
 extension JournalOperation {
     /// Stores messages in their order, with a copy for each recipient, until they are delivered or
     /// their time is over; all of them or none.

@@ -1,71 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
+import OutboxProtocol
 import TestSupport
 import Testing
 
-@testable import GatewayCluster
 @testable import GatewayMessages
-@testable import Journal
 
-@Suite(.scoped) struct OutboxWindowTests {
-    private func batch(_ number: UInt64, identity: UInt64 = 7) -> [OutboxMessage] {
-        [
-            OutboxMessage(
-                identity: identity,
-                number: number,
-                recipient: "a",
-                message: "m",
-                attempts: 0,
-                topic: nil,
-                payload: [1]
-            )
-        ]
-    }
-
-    /// A window after message 1, filled with batches of one message.
-    private func filled(
-        time: Duration = .zero,
-        _ budget: WindowBudget = WindowBudget(),
-        result: CallResult = .success([])
-    ) -> OutboxWindow {
-        var window = OutboxWindow(after: batch(1), confirmedIn: time, budget) { _ in result }
-        while window.hasRoom(depth: 16), window.send(batch(window.end.number + 1)) {}
-        return window
-    }
-
-    @Test(arguments: [(0, 16), (250, 4), (1_000, 1), (20_000, 1)])
-    func `a window has what the link carries in a second`(milliseconds: Int, batches: Int) {
-        #expect(Int(filled(time: .milliseconds(milliseconds)).end.number) == 1 + batches)
-    }
-
-    @Test func `windows share a budget and give it back, and one batch needs none`() async {
-        let budget = WindowBudget(limit: Amount(messages: 3, bytes: .max))
-        var first = filled(budget)
-        #expect(first.end.number == 6 && filled(budget).end.number == 2)
-        for _ in 0..<2 { _ = await first.next() }
-        first.close()
-        #expect(first.tried == 6 && filled(budget).end.number == 6)
-    }
-
-    @Test func `a window takes no batch of another identity`() {
-        var window = filled(time: .seconds(1))
-        let isSent = window.send(batch(3, identity: 8))
-        #expect(!isSent)
-    }
-
+@Suite(.scoped) struct OutboxCallResultTests {
     @Test(arguments: [
-        (CallError.unknownMethod, 1), (.failed("out-of-order"), 1), (.failed("inbox-full 0 1"), 2),
-        (.lost, 17), (.timedOut, 17),
+        (CallError.failed("the request is not a batch of messages"), OutboxCallResult.unreadable),
+        (.failed("this is no parcel"), .unreadable), (.failed("out-of-order"), .outOfOrder),
+        (.failed("inbox-full 3 9"), .inboxFull(held: 3, highest: 9)),
+        (.failed("inbox-full 3"), .failed), (.failed(""), .failed), (.lost, .failed),
+        (.timedOut, .failed), (.unknownMethod, .unknownMethod), (.notCapable("a"), .noLanes),
+        (.busy, .busy),
     ])
-    func `only batches that the recipient may have count as tried`(error: CallError, tried: Int)
-        async
-    {
-        var window = filled(result: .failure(error))
-        let (first, second) = (await window.next(), await window.next())
-        window.close()
-        #expect(first?.error == error && second == nil)
-        #expect(Int(window.tried) == tried)
+    func `the errors of every release are told apart`(error: CallError, result: OutboxCallResult) {
+        #expect(OutboxCallResult(error) == result)
     }
 }
 

@@ -84,21 +84,3 @@ package enum OutboxStatus: Int, Sendable {
     /// Its recipient was away, and had a full share of the outbox.
     case refused = 6
 }
-
-/// A message of the outbox that may be sent now.
-package struct OutboxMessage: Equatable, Sendable {
-    /// See `OutboxIdentity`.
-    package var identity: UInt64
-    /// Grows from message to message of this journal.
-    ///
-    /// With the identity it is the message's place in the stream to its recipient, so messages must
-    /// be sent in this order.
-    package var number: UInt64
-    package var recipient: String
-    /// The identifier under which the message was posted; copies for other recipients share it.
-    package var message: String
-    /// How often sending it has failed.
-    package var attempts: Int
-    package var topic: String?
-    package var payload: [UInt8]
-}

@@ -2,27 +2,27 @@
 
 import Synchronization
 
-/// Runs the tasks of an outbox: at most one for each member, so that batches arrive in order.
+/// Runs at most one task for each key, such as a member whose batches must arrive in order.
 ///
 /// A task that is woken while it runs takes another step before it ends. Otherwise a message that
 /// is added just after the task has found the outbox empty would stay there.
 ///
-/// `OutboxDelivery` and `EventOutbox` each have one.
-final class OutboxSender: Sendable {
+/// `EventOutbox`, `KeyFollower` and `OutboxDriver` each have one.
+final class KeyedTasks: Sendable {
     private enum Job: Hashable {
-        case send(to: String)
+        case key(String)
         case checkMembers
     }
 
     /// The jobs that have a task, and whether each was woken since its last step began.
     private let running = Mutex<[Job: Bool]>([:])
 
-    /// Makes sure that `sendNext` is called for a member after this call has begun.
+    /// Makes sure that `step` is called for a key after this call has begun.
     ///
-    /// `sendNext` sends the next messages, and returns whether it must be called again. A task that
-    /// runs already keeps its function, so always pass the same.
-    func wake(_ member: String, _ sendNext: @escaping @Sendable (String) async -> Bool) {
-        run(.send(to: member)) { await sendNext(member) }
+    /// `step` returns whether it must be called again. A task that runs already keeps its function,
+    /// so always pass the same.
+    func wake(_ key: String, _ step: @escaping @Sendable (String) async -> Bool) {
+        run(.key(key)) { await step(key) }
     }
 
     /// Calls `check` in a task, to wake the members that are back; one call covers many changes.

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Counting
+import Determinism
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import Journal
+import Logging
+import Memberlist
+import OutboxProtocol
+import Reactor
+import Synchronization
+
+/// Makes the calls and the journal's operations that `OutboxExchange` asks for, each in a task.
+final class OutboxDriver: Sendable {
+    private struct State: Sendable {
+        var exchange: OutboxExchange
+        var calls: [UInt64: Task<Void, Never>] = [:]
+    }
+
+    private let journal: JournalStore
+    private let access: NodeAccess
+    private let results: OutboxResults
+    private let logger: Logger
+    private let tasks = KeyedTasks()
+    private let alarm = Alarm()
+    private let state: Mutex<State>
+
+    init(_ journal: JournalStore, _ access: NodeAccess, _ results: OutboxResults, _ logger: Logger)
+    {
+        self.journal = journal
+        self.access = access
+        self.results = results
+        self.logger = logger
+        state = Mutex(State(exchange: OutboxExchange(identity: journal.openingIdentity)))
+    }
+
+    private static let metrics: [Metric<OutboxExchange>] = [
+        .counter("outbox_retries", "Failed attempts to deliver a durable message.") { $0.retries },
+        .gauge(
+            "journal_outdated",
+            "1 if members know messages of this node that its journal lacks.",
+            named: .journalOutdated
+        ) { $0.isOutdated ? 1 : 0 },
+    ]
+
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.exchange) } }
+
+    /// For a node without a journal.
+    static var noReadings: Readings { Readings(metrics, of: nil) }
+
+    /// Makes sure that the messages of a member are sent.
+    func wake(_ name: String) { run { $0.exchange.wake(name) } }
+
+    /// Starts the deliveries to members that are alive again.
+    ///
+    /// The exchange asks the roster under the same lock, so no return is missed.
+    func membersChanged() {
+        guard state.withLock({ !$0.exchange.absent.isEmpty }) else { return }
+        tasks.membersChanged { [self] in
+            let absent = state.withLock { $0.exchange.absent }
+            for name in absent where access.roster.isPresent(name) { wake(name) }
+        }
+    }
+
+    /// Why the messages for a member wait, if there are any.
+    func reason(for name: String) -> OutboxReason {
+        guard access.roster.isPresent(name) else { return .memberAway }
+        return switch state.withLock({ $0.exchange.obstacle(for: name, at: MonotonicClock.now) }) {
+        case .inboxFull: .inboxFull
+        case .notConfirmed: .notConfirmed
+        case nil: .sending
+        }
+    }
+
+    private func run(_ change: (inout State) -> Void) {
+        let seed = UInt64.random(in: .min ... .max)
+        let deadline: Instant? = state.withLock { state in
+            change(&state)
+            let now = MonotonicClock.now
+            for output in state.exchange.advance(
+                to: now,
+                seed: seed,
+                isPresent: access.roster.isPresent
+            ) {
+                switch output {
+                case .ask(let request, let name): Task { await self.answer(request, for: name) }
+                case .call(let call): state.calls[call.id] = Task { await self.make(call) }
+                case .cancel(let call): state.calls[call]?.cancel()
+                case .outdated(let member): Task { self.warnOfOlderCopy(noticedBy: member) }
+                }
+            }
+            return state.exchange.nextDeadline
+        }
+        if let deadline { alarm.set(to: deadline) { [weak self] in self?.run { _ in } } }
+    }
+
+    private func make(_ call: OutboxCall) async {
+        var method = PeerMethod.deliver
+        var body = OutboxBatch(of: call.messages).bytes
+        if case .deliverNext(let previous, let token) = call.method {
+            method = .deliverNext
+            body = NextBatchHeader(previous: previous, token: token).bytes + body
+        }
+        let result: OutboxCallResult
+        do throws(CallError) {
+            let timeout = OutboxExchange.callTimeout
+            let reply = try await access.call(
+                method,
+                of: call.recipient,
+                body: body,
+                within: timeout
+            )
+            result = .confirmed(OutboxReply(reply))
+        } catch {
+            result = OutboxCallResult(error)
+        }
+        run { state in
+            state.calls[call.id] = nil
+            state.exchange.receive(result, of: call.id, to: call.recipient)
+        }
+    }
+
+    private func answer(_ request: OutboxRequest, for name: String) async {
+        let answer: OutboxRequest.Answer
+        do throws(JournalError) {
+            answer = try await perform(request, for: name)
+        } catch {
+            answer = error.canGoOn ? .failed : .closed
+        }
+        run { $0.exchange.receive(answer, for: name) }
+    }
+
+    private func perform(_ request: OutboxRequest, for name: String) async throws(JournalError)
+        -> OutboxRequest.Answer
+    {
+        switch request {
+        case .read(let number, let limit, let bytes):
+            let due = JournalOperation.due(
+                for: name,
+                after: number,
+                limit: limit,
+                payloadBytes: bytes
+            )
+            return .messages(try await journal.perform(due))
+        case .findNextAttempt:
+            return .nextAttempt(in: try await journal.perform(.timeToNextAttempt(for: name)))
+        case .sendAlone(let message): return .sentAlone(await sendAlone(message))
+        case .complete(let messages, let completion): try await complete(messages, completion)
+        case .postpone(let number, let time):
+            _ = try await journal.perform(.postpone(number, for: time))
+        case .renewIdentity(let number, let random):
+            try await journal.perform(.renewIdentity(from: number, random: random))
+        }
+        return .stored
+    }
+
+    private func complete(_ messages: [OutboxMessage], _ completion: OutboxRequest.Completion)
+        async throws(JournalError)
+    {
+        let status: OutboxStatus = completion == .sent ? .sent : .delivered
+        let numbers = try await journal.perform(.complete(messages.map(\.number), as: status))
+        results.end(numbers, of: messages, as: status)
+        // The node counts by itself the messages that it sends alone.
+        guard completion == .deliveredInBatch else { return }
+        let bytes = messages.reduce(0) { $0 + $1.payload.count }
+        access.node.countDurable(sent: messages.count, bytes: bytes)
+    }
+
+    private func sendAlone(_ message: OutboxMessage) async -> OutboxRequest.Completion? {
+        var order = SendOrder(to: .named([message.recipient]), payload: message.payload)
+        order.confirm = .delivered
+        order.isOrdered = true
+        order.topic = message.topic
+        let result = await withCheckedContinuation { continuation in
+            access.node.send(order) { continuation.resume(returning: $0) }
+        }
+        guard case .success(let deliveries) = result, let delivery = deliveries.first else {
+            return nil
+        }
+        return switch delivery.status {
+        case .delivered: .deliveredAlone
+        case .sent where !delivery.isConfirmable: .sent
+        case .sent, .queued, .failed: nil
+        }
+    }
+
+    private func warnOfOlderCopy(noticedBy member: String) {
+        logger.warning(
+            """
+            the data directory is an older copy: a member has had messages of this node that are \
+            not in it; the node goes on under a new identity
+            """,
+            metadata: ["file": "\(journal.path)", "member": "\(member)"]
+        )
+    }
+}
+
+extension CountName {
+    package static let journalOutdated: Self = "journal-outdated"
+}

@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HeapModule
+
+/// The delivery of the outbox's messages to one recipient, for as long as some wait.
+///
+/// It offers the oldest messages in one batch. Once that is confirmed, a backlog follows in an
+/// `OutboxWindow`. The recipient recognises repeated messages by their numbers. A member without
+/// lanes confirms nothing and gets the messages one by one.
+struct RecipientDelivery: Sendable {
+    enum Event {
+        case wake
+        case pauseEnded
+        case answer(OutboxRequest.Answer)
+        case result(OutboxCallResult, call: UInt64)
+    }
+
+    /// What the delivery waits for. A round begins with `reading`, and any phase may end the round.
+    private enum Phase: Sendable {
+        /// For a wake, because the recipient is dead or has left.
+        case away
+        /// For a wake, because the delivery is new or the journal is closed.
+        case stopped
+        /// For the oldest messages. Can go to: offering, findingNextAttempt.
+        case reading
+        /// Can go to: pausing, finished.
+        case findingNextAttempt
+        /// For the result of `pingd.deliver`.
+        ///
+        /// Can go to: renewing, completing, postponing, pausing, sendingAlone.
+        case offering(BatchOffer)
+        /// For a new identity. Can go to: completing, pausing.
+        case renewing(thenCompleting: [OutboxMessage], then: Step)
+        /// For the commit of a status. Can go to: filling, sliding, pausing, sendingAlone.
+        case completing(then: Step)
+        /// For the next batch of the window. Can go to: sliding.
+        case filling
+        /// For the oldest call of the window. Can go to: completing, postponing, pausing.
+        case sliding
+        /// For the first of these messages. Can go to: completing, postponing.
+        case sendingAlone(ArraySlice<OutboxMessage>, until: Instant)
+        /// For the commit of a failed attempt. Can go to: pausing.
+        case postponing(Duration)
+        case pausing
+        /// No message waits.
+        case finished
+    }
+
+    /// What follows when messages are completed.
+    private enum Step: Sendable {
+        case beginRound
+        case open(OutboxWindow)
+        case fillWindow
+        case waitForRoom(afterTaking: Int)
+        case sendAlone(ArraySlice<OutboxMessage>, until: Instant)
+    }
+
+    /// How long messages are sent one by one, before the journal is asked which are still due.
+    private static let timeAlone: Duration = .milliseconds(250)
+    /// How long a call may take before the member counts as not confirming.
+    private static let promptTime: Duration = .seconds(5)
+    private static let longestPause: Duration = .seconds(60)
+    /// The pause after a failure of the journal.
+    private static let journalPause: Duration = .seconds(1)
+
+    private let name: String
+    private var phase = Phase.stopped
+    /// Exists from the first `filling` until the round ends or a call fails.
+    private var window: OutboxWindow?
+    /// Whether a message may have been posted since the round began.
+    private var isWoken = false
+    /// The highest number that this process has tried to send.
+    private var tried: UInt64 = 0
+    /// What the last attempt has shown.
+    private var lastObstacle: OutboxExchange.Obstacle?
+    private var pace = OfferPace()
+    /// The most batches in a window: 1 after a failure, and one more for each confirmed batch.
+    private var depth = OutboxWindow.depthLimit
+
+    init(to name: String) { self.name = name }
+
+    var isAway: Bool { if case .away = phase { true } else { false } }
+    var isFinished: Bool { if case .finished = phase { true } else { false } }
+
+    func obstacle(at now: Instant) -> OutboxExchange.Obstacle? {
+        let begun: Instant? =
+            switch phase {
+            case .offering(let offer): offer.begun
+            case .sliding: window?.oldestBegun
+            default: nil
+            }
+        return begun.map { now - $0 > Self.promptTime } == true ? .notConfirmed : lastObstacle
+    }
+
+    mutating func handle(_ event: Event, _ context: inout DeliveryContext) {
+        switch (event, phase) {
+        case (.wake, .away), (.wake, .stopped), (.pauseEnded, _): beginRound(&context)
+        case (.wake, _): isWoken = true
+        case (.answer(let answer), _): handle(answer, &context)
+        case (.result(let result, let call), .offering(let offer)):
+            if call == offer.call { handle(result, of: offer, &context) }
+        case (.result(let result, let call), _):
+            window?.note(result, of: call, at: context.now)
+            if case .sliding = phase { slide(&context) }
+        }
+    }
+
+    private mutating func handle(_ answer: OutboxRequest.Answer, _ context: inout DeliveryContext) {
+        switch (phase, answer) {
+        case (.reading, .messages(let messages)):
+            guard !messages.isEmpty else {
+                return ask(.findNextAttempt, as: .findingNextAttempt, &context)
+            }
+            offer(messages, &context)
+        case (.findingNextAttempt, .nextAttempt(let wait?)):
+            // An earlier process has postponed the oldest message.
+            if wait > .zero { lastObstacle = .notConfirmed }
+            pause(for: min(wait, Self.longestPause), &context)
+        case (.findingNextAttempt, .nextAttempt(nil)):
+            phase = .finished
+            guard isWoken else { return }
+            self = RecipientDelivery(to: name)
+            beginRound(&context)
+        case (.renewing(let messages, let step), .stored): complete(messages, then: step, &context)
+        case (.completing(let step), .stored): take(step, &context)
+        case (.filling, .messages(let messages)):
+            let goesOn =
+                window?.send(messages, &context) == true
+                && Self.isFull(messages, at: context.limits.windowBatchBytes, context)
+            if goesOn { fillWindow(&context) } else { slide(&context) }
+        case (.sendingAlone(let messages, let end), .sentAlone(let completion)):
+            let first = messages[messages.startIndex]
+            guard let completion else { return postpone(first, &context) }
+            lastObstacle = nil
+            let step = Step.sendAlone(messages.dropFirst(), until: end)
+            ask(.complete([first], completion), as: .completing(then: step), &context)
+        // If the journal cannot store the attempt, the pause is kept all the same.
+        case (.postponing(let time), _): pause(for: time, &context)
+        case (_, .closed):
+            closeWindow(&context)
+            phase = .stopped
+        default:
+            // If a status is not stored, its batch is sent again, and the recipient recognises it.
+            closeWindow(&context)
+            pause(for: Self.journalPause, &context)
+        }
+    }
+
+    private mutating func take(_ step: Step, _ context: inout DeliveryContext) {
+        switch step {
+        case .beginRound: beginRound(&context)
+        case .open(let new):
+            window = new
+            fillWindow(&context)
+        case .fillWindow: fillWindow(&context)
+        case .waitForRoom(let count):
+            lastObstacle = .inboxFull
+            pause(for: pace.noteFullInbox(afterTaking: count, context.limits), &context)
+        case .sendAlone(let messages, let end):
+            guard let first = messages.first, context.now < end else { return beginRound(&context) }
+            ask(.sendAlone(first), as: .sendingAlone(messages, until: end), &context)
+        }
+    }
+
+    private mutating func beginRound(_ context: inout DeliveryContext) {
+        isWoken = false
+        guard context.isPresent else { return phase = .away }
+        let limit = pace.limit ?? context.limits.messagesPerCall
+        let read = OutboxRequest.read(
+            after: 0,
+            limit: limit,
+            payloadBytes: context.limits.offerBytes
+        )
+        ask(read, as: .reading, &context)
+    }
+
+    // MARK: The first batch
+
+    private mutating func offer(_ messages: [OutboxMessage], _ context: inout DeliveryContext) {
+        let call = OutboxCall(id: context.nextCall(), method: .deliver, messages: messages)
+        context.outputs.append(.call(call))
+        phase = .offering(
+            BatchOffer(
+                messages: messages,
+                triedBefore: tried,
+                begun: context.now,
+                call: call.id,
+                hasTopics: messages.contains { $0.topic != nil }
+            )
+        )
+        tried = max(tried, messages[messages.count - 1].number)
+    }
+
+    private mutating func handle(
+        _ result: OutboxCallResult,
+        of offer: BatchOffer,
+        _ context: inout DeliveryContext
+    ) {
+        let messages = offer.messages
+        switch result {
+        case .confirmed(let reply):
+            pace.noteConfirmation(context.limits)
+            // An inbox that takes a small offer may still be full.
+            if pace.limit == nil { lastObstacle = nil }
+            // Release 0.1.0 replies with no bytes, and passes unknown methods to its application.
+            let opensWindow =
+                reply.map { $0.highest < messages[0].number } == true
+                && Self.isFull(messages, at: context.limits.offerBytes, context)
+                && context.allowsWindow(to: name, at: offer.begun)
+            let window = OutboxWindow(after: messages, confirmedIn: context.now - offer.begun)
+            let step: Step = opensWindow ? .open(window) : .beginRound
+            accept(messages.count, of: offer, reply ?? OutboxReply(), then: step, &context)
+        case .inboxFull(let held, let highest):
+            let reply = OutboxReply(highest: highest)
+            accept(held, of: offer, reply, then: .waitForRoom(afterTaking: held), &context)
+        case .unreadable where offer.hasTopics:
+            var plain = messages
+            for index in plain.indices { plain[index].topic = nil }
+            var second = offer
+            second.call = context.nextCall()
+            second.hasTopics = false
+            context.outputs.append(
+                .call(OutboxCall(id: second.call, method: .deliver, messages: plain))
+            )
+            phase = .offering(second)
+        case .unknownMethod, .noLanes:
+            take(.sendAlone(messages[...], until: context.now + Self.timeAlone), &context)
+        case .unreadable, .outOfOrder, .busy, .failed: postpone(messages[0], &context)
+        }
+    }
+
+    /// Completes the first `count` messages of an offer.
+    ///
+    /// Those that the recipient has taken for repeated ones, because another copy of the journal
+    /// has used their numbers, get a new identity instead.
+    private mutating func accept(
+        _ count: Int,
+        of offer: BatchOffer,
+        _ reply: OutboxReply,
+        then step: Step,
+        _ context: inout DeliveryContext
+    ) {
+        let identity = context.identity
+        // A message from before a restart may have been sent then.
+        let isOwn = OutboxIdentity.isSameOpening(offer.messages[0].identity, identity)
+        func isMistaken(_ message: OutboxMessage) -> Bool {
+            isOwn && message.number > offer.triedBefore && message.number <= reply.highest
+        }
+        let first = offer.messages.first(where: isMistaken)
+        if first != nil
+            || reply.others.contains(where: { OutboxIdentity.isUnknown($0, to: identity) })
+        {
+            context.reportOutdated(by: name)
+        }
+        let held = offer.messages.prefix(count).filter { !isMistaken($0) }
+        guard let first else { return complete(held, then: step, &context) }
+        let renewal = OutboxRequest.renewIdentity(from: first.number, random: context.chance.next())
+        ask(renewal, as: .renewing(thenCompleting: held, then: step), &context)
+    }
+
+    /// Whether a batch has reached a limit, so that more messages probably wait.
+    private static func isFull(
+        _ messages: [OutboxMessage],
+        at bytes: Int,
+        _ context: DeliveryContext
+    ) -> Bool {
+        messages.count == context.limits.messagesPerCall || messages.batchBytes >= bytes
+    }
+
+    // MARK: The window
+
+    /// Reads the next batch if the window has room for it.
+    ///
+    /// Only a confirmation lets more messages go. A machine that was set back gets none, so its new
+    /// messages do not count as tried, and `accept` still finds them.
+    private mutating func fillWindow(_ context: inout DeliveryContext) {
+        guard let window, window.hasRoom(depth: depth, context.budget), context.isPresent else {
+            return slide(&context)
+        }
+        let read = OutboxRequest.read(
+            after: window.end.number,
+            limit: context.limits.messagesPerCall,
+            payloadBytes: context.limits.windowBatchBytes
+        )
+        ask(read, as: .filling, &context)
+    }
+
+    /// Handles the window's oldest call, or waits for it; after a failure, a new round begins.
+    private mutating func slide(_ context: inout DeliveryContext) {
+        guard window?.oldestBegun != nil else {
+            closeWindow(&context)
+            return beginRound(&context)
+        }
+        guard let (messages, result) = window?.next(&context.budget) else {
+            return phase = .sliding
+        }
+        if case .confirmed = result {
+            depth = min(depth + 1, OutboxWindow.depthLimit)
+            lastObstacle = nil
+            return complete(messages, then: .fillWindow, &context)
+        }
+        depth = 1
+        closeWindow(&context)
+        switch result {
+        case .inboxFull(let held, _):
+            complete(Array(messages.prefix(held)), then: .waitForRoom(afterTaking: held), &context)
+        case .unknownMethod:
+            context.suspendWindows(to: name)
+            beginRound(&context)
+        case .busy, .outOfOrder: beginRound(&context)
+        default: postpone(messages[0], &context)
+        }
+    }
+
+    private mutating func closeWindow(_ context: inout DeliveryContext) {
+        guard var closed = window.take() else { return }
+        closed.close(&context)
+        tried = max(tried, closed.tried)
+    }
+
+    // MARK: Requests and pauses
+
+    private mutating func ask(
+        _ request: OutboxRequest,
+        as phase: Phase,
+        _ context: inout DeliveryContext
+    ) {
+        self.phase = phase
+        context.outputs.append(.ask(request, for: name))
+    }
+
+    private mutating func complete(
+        _ messages: [OutboxMessage],
+        then step: Step,
+        _ context: inout DeliveryContext
+    ) {
+        guard !messages.isEmpty else { return take(step, &context) }
+        ask(.complete(messages, .deliveredInBatch), as: .completing(then: step), &context)
+    }
+
+    private mutating func postpone(_ message: OutboxMessage, _ context: inout DeliveryContext) {
+        context.retries += 1
+        lastObstacle = .notConfirmed
+        let time = min(.seconds(1 << min(message.attempts, 6)), Self.longestPause)
+        ask(.postpone(message.number, for: time), as: .postponing(time), &context)
+    }
+
+    private mutating func pause(for time: Duration, _ context: inout DeliveryContext) {
+        phase = .pausing
+        context.pauses.insert(DeliveryContext.Pause(end: context.now + time, recipient: name))
+    }
+}

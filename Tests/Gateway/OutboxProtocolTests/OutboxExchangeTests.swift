@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import TestSupport
+import Testing
+
+@testable import OutboxProtocol
+
+/// Single steps of the delivery to the member `a`.
+@Suite(.scoped) struct OutboxExchangeTests {
+    private typealias Output = OutboxExchange.Output
+
+    private static let read = Output.ask(
+        .read(after: 0, limit: 2_048, payloadBytes: 512 << 10),
+        for: "a"
+    )
+
+    private var exchange = OutboxExchange(identity: 7)
+    private var now = Instant.origin
+    private var isPresent = true
+    /// The outputs of the last step.
+    private var outputs: [Output] = []
+
+    init() { wake() }
+
+    private var request: OutboxRequest? {
+        if case .ask(let request, _)? = outputs.last { request } else { nil }
+    }
+
+    private var call: OutboxCall? { if case .call(let call)? = outputs.last { call } else { nil } }
+
+    private mutating func advance() {
+        outputs = exchange.advance(to: now, seed: 1) { [isPresent] _ in isPresent }
+    }
+
+    private mutating func wake() {
+        exchange.wake("a")
+        advance()
+    }
+
+    private mutating func answer(_ answer: OutboxRequest.Answer) {
+        exchange.receive(answer, for: "a")
+        advance()
+    }
+
+    /// Lets the journal find these messages, and ends their call.
+    private mutating func offer(_ messages: [OutboxMessage], _ result: OutboxCallResult) throws {
+        answer(.messages(messages))
+        try end(result)
+    }
+
+    private mutating func end(_ result: OutboxCallResult) throws {
+        exchange.receive(result, of: try #require(call).id, to: "a")
+        advance()
+    }
+
+    /// Waits for the end of the pause, and returns its length.
+    @discardableResult
+    private mutating func pause() throws -> Duration {
+        let time = try #require(exchange.nextDeadline) - now
+        now += time
+        advance()
+        return time
+    }
+
+    @Test mutating func `a message that is posted while the outbox is found empty is sent`() {
+        answer(.messages([]))
+        wake()
+        #expect(outputs == [])
+        answer(.nextAttempt(in: nil))
+        #expect(outputs == [Self.read])
+        answer(.messages([]))
+        answer(.nextAttempt(in: nil))
+        #expect(outputs == [] && exchange.isIdle)
+    }
+
+    @Test(arguments: [(0, 1), (3, 8), (6, 60), (99, 60)])
+    mutating func `the pause doubles with each failed attempt, up to a minute`(
+        attempts: Int,
+        seconds: Int
+    ) throws {
+        try offer([OutboxMessage(1, attempts: attempts)], .failed)
+        #expect(request == .postpone(1, for: .seconds(seconds)))
+        answer(.failed)
+        let time = try pause()
+        #expect(time == .seconds(seconds) && outputs == [Self.read] && exchange.retries == 1)
+    }
+
+    @Test mutating func `a member that is away gets nothing until it is woken`() throws {
+        isPresent = false
+        try offer([OutboxMessage(1)], .confirmed(nil))
+        answer(.stored)
+        #expect(outputs == [] && exchange.absent == ["a"] && exchange.nextDeadline == nil)
+        isPresent = true
+        wake()
+        #expect(outputs == [Self.read] && exchange.absent == [])
+    }
+
+    @Test mutating func `a call counts as not confirmed after five seconds`() {
+        answer(.messages([OutboxMessage(1)]))
+        #expect(exchange.obstacle(for: "a", at: now + .seconds(5)) == nil)
+        #expect(exchange.obstacle(for: "a", at: now + .seconds(6)) == .notConfirmed)
+    }
+
+    @Test mutating func `a full inbox gets small offers, at least once a second`() throws {
+        var pauses: [Duration] = []
+        for _ in 0..<9 {
+            try offer([OutboxMessage(1)], .inboxFull(held: 0, highest: 0))
+            pauses.append(try pause())
+        }
+        #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000].map { .milliseconds($0) })
+        #expect(request == .read(after: 0, limit: 64, payloadBytes: 512 << 10))
+        #expect(exchange.obstacle(for: "a", at: now) == .inboxFull && exchange.retries == 0)
+    }
+
+    @Test mutating func `a batch that a member cannot read is sent once more, without topics`()
+        throws
+    {
+        try offer([OutboxMessage(1, topic: "mail")], .unreadable)
+        #expect(call?.messages == [OutboxMessage(1)])
+        try end(.unreadable)
+        #expect(request == .postpone(1, for: .seconds(1)))
+    }
+
+    @Test mutating func `a closed journal is not asked again`() {
+        answer(.closed)
+        #expect(outputs == [] && exchange.nextDeadline == nil)
+    }
+}
