@@ -31,7 +31,7 @@ struct RecipientDelivery: Sendable {
         /// Can go to: renewing, completing, postponing, pausing, sendingAlone.
         case offering(BatchOffer)
         /// For a new identity. Can go to: completing, pausing.
-        case renewing(thenCompleting: [OutboxMessage], then: Step)
+        case renewing(from: UInt64, held: [OutboxMessage], then: Step)
         /// For the commit of a status. Can go to: filling, sliding, pausing, sendingAlone.
         case completing(then: Step)
         /// For the next batch of the window. Can go to: sliding.
@@ -42,14 +42,16 @@ struct RecipientDelivery: Sendable {
         case sendingAlone(ArraySlice<OutboxMessage>, until: Instant)
         /// For the commit of a failed attempt. Can go to: pausing.
         case postponing(Duration)
-        case pausing
+        /// Can go to: renewing.
+        case pausing(then: Step)
         /// No message waits.
         case finished
     }
 
-    /// What follows when messages are completed.
+    /// What follows a commit or a pause.
     private enum Step: Sendable {
         case beginRound
+        indirect case renew(from: UInt64, held: [OutboxMessage], then: Step)
         case open(OutboxWindow)
         case fillWindow
         case waitForRoom(afterTaking: Int)
@@ -72,6 +74,8 @@ struct RecipientDelivery: Sendable {
     private var isWoken = false
     /// The highest number that this process has tried to send.
     private var tried: UInt64 = 0
+    /// The highest number that `accept` has given a new identity; it does so once for a message.
+    private var renewed: UInt64 = 0
     /// What the last attempt has shown.
     private var lastObstacle: OutboxExchange.Obstacle?
     private var pace = OfferPace()
@@ -95,7 +99,8 @@ struct RecipientDelivery: Sendable {
 
     mutating func handle(_ event: Event, _ context: inout DeliveryContext) {
         switch (event, phase) {
-        case (.wake, .away), (.wake, .stopped), (.pauseEnded, _): beginRound(&context)
+        case (.wake, .away), (.wake, .stopped): beginRound(&context)
+        case (.pauseEnded, _): if case .pausing(let step) = phase { take(step, &context) }
         case (.wake, _): isWoken = true
         case (.answer(let answer), _): handle(answer, &context)
         case (.result(let result, let call), .offering(let offer)):
@@ -122,7 +127,14 @@ struct RecipientDelivery: Sendable {
             guard isWoken else { return }
             self = RecipientDelivery(to: name)
             beginRound(&context)
-        case (.renewing(let messages, let step), .stored): complete(messages, then: step, &context)
+        case (.renewing(_, let held, let step), .stored): complete(held, then: step, &context)
+        case (.renewing(let number, let held, let step), .failed):
+            // A new round would take the messages for tried, and so for delivered.
+            pause(
+                for: Self.journalPause,
+                then: .renew(from: number, held: held, then: step),
+                &context
+            )
         case (.completing(let step), .stored): take(step, &context)
         case (.filling, .messages(let messages)):
             let goesOn =
@@ -150,6 +162,9 @@ struct RecipientDelivery: Sendable {
     private mutating func take(_ step: Step, _ context: inout DeliveryContext) {
         switch step {
         case .beginRound: beginRound(&context)
+        case .renew(let number, let held, let step):
+            let request = OutboxRequest.renewIdentity(from: number, random: context.chance.next())
+            ask(request, as: .renewing(from: number, held: held, then: step), &context)
         case .open(let new):
             window = new
             fillWindow(&context)
@@ -244,8 +259,10 @@ struct RecipientDelivery: Sendable {
         let identity = context.identity
         // A message from before a restart may have been sent then.
         let isOwn = OutboxIdentity.isSameOpening(offer.messages[0].identity, identity)
+        // A recipient that is ahead of all attempts has mistaken the messages of those too.
+        let trusted = reply.highest > offer.triedBefore ? renewed : offer.triedBefore
         func isMistaken(_ message: OutboxMessage) -> Bool {
-            isOwn && message.number > offer.triedBefore && message.number <= reply.highest
+            isOwn && message.number > trusted && message.number <= reply.highest
         }
         let first = offer.messages.first(where: isMistaken)
         if first != nil
@@ -255,8 +272,8 @@ struct RecipientDelivery: Sendable {
         }
         let held = offer.messages.prefix(count).filter { !isMistaken($0) }
         guard let first else { return complete(held, then: step, &context) }
-        let renewal = OutboxRequest.renewIdentity(from: first.number, random: context.chance.next())
-        ask(renewal, as: .renewing(thenCompleting: held, then: step), &context)
+        renewed = min(reply.highest, offer.messages[offer.messages.count - 1].number)
+        take(.renew(from: first.number, held: held, then: step), &context)
     }
 
     /// Whether a batch has reached a limit, so that more messages probably wait.
@@ -346,8 +363,12 @@ struct RecipientDelivery: Sendable {
         ask(.postpone(message.number, for: time), as: .postponing(time), &context)
     }
 
-    private mutating func pause(for time: Duration, _ context: inout DeliveryContext) {
-        phase = .pausing
+    private mutating func pause(
+        for time: Duration,
+        then step: Step = .beginRound,
+        _ context: inout DeliveryContext
+    ) {
+        phase = .pausing(then: step)
         context.pauses.insert(DeliveryContext.Pause(end: context.now + time, recipient: name))
     }
 }

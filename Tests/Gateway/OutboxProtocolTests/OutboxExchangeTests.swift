@@ -126,4 +126,36 @@ import Testing
         answer(.closed)
         #expect(outputs == [] && exchange.nextDeadline == nil)
     }
+
+    // MARK: Used numbers
+
+    @Test(arguments: [5, 9] as [UInt64])
+    mutating func `a retry tells a lost reply from numbers that a copy has used`(highest: UInt64)
+        throws
+    {
+        try offer([OutboxMessage(5)], .failed)
+        answer(.stored)
+        try pause()
+        try offer([OutboxMessage(5)], .confirmed(OutboxReply(highest: highest)))
+        let isRenewed = if case .renewIdentity(5, _)? = request { true } else { false }
+        #expect(isRenewed == (highest > 5) && exchange.isOutdated == isRenewed)
+    }
+
+    @Test mutating func `a new identity that the journal cannot store is asked for again`() throws {
+        try offer([OutboxMessage(5)], .confirmed(OutboxReply(highest: 5)))
+        let renewal = try #require(request)
+        #expect(outputs.first == .outdated(member: "a"))
+        answer(.failed)
+        try pause()
+        #expect(request == renewal)
+    }
+
+    @Test mutating func `a member that claims every number causes one renewal for a message`()
+        throws
+    {
+        try offer([OutboxMessage(5)], .confirmed(OutboxReply(highest: .max)))
+        answer(.stored)
+        try offer([OutboxMessage(5, identity: 8)], .confirmed(OutboxReply(highest: .max)))
+        #expect(request == .complete([OutboxMessage(5, identity: 8)], .deliveredInBatch))
+    }
 }
