@@ -28,6 +28,7 @@ struct PingsimCommand: AsyncParsableCommand {
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
             ConvergeCommand.self, CrashesCommand.self, FalseDeathsCommand.self,
             DoctorScoreCommand.self, CatalogueCommand.self, JobsCommand.self,
+            OutboxScenarioCommand.self,
         ]
     )
 }
