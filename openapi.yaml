@@ -1772,6 +1772,10 @@ paths:
           in: query
           description: The pause, in place of the one that the job's `backoff` gives.
           schema: { $ref: '#/components/schemas/JobDelay' }
+        - name: begun
+          in: query
+          description: With false, the jobs wait again at once, and no attempt is counted. Not with `delay`.
+          schema: { type: boolean, default: true }
       requestBody:
         required: true
         content:

@@ -40,7 +40,7 @@ package struct Holder: Sendable {
     }
 
     /// How long a sender waits for the second copy while no copy at all is made.
-    private static let copyTimeout: Duration = .seconds(5)
+    private static let copyTimeout: Duration = .seconds(4)
     /// How long it waits behind other senders.
     package static let copyLimit: Duration = .seconds(20)
     /// All queues of a member together may have this many times the limit of one.
@@ -194,6 +194,10 @@ package struct Holder: Sendable {
         case .release(let tokens, let delay):
             for token in tokens {
                 outcomes.append(try requests.release(token, delay: delay, in: &table, at: now))
+            }
+        case .giveBack(let tokens):
+            for token in tokens {
+                outcomes.append(try requests.giveBack(token, in: &table, at: now))
             }
         case .endDead(let ids, let isDiscarded):
             for id in ids {

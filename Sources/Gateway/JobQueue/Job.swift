@@ -90,6 +90,12 @@ package struct Job: Equatable, Sendable {
         change(to: .waiting, due: time + (delay ?? options.pause(after: attempts, of: id)))
     }
 
+    /// Ends a lease as if it had not been given.
+    mutating func giveBack(at now: Instant) {
+        attempts = max(0, attempts - 1)
+        change(to: .waiting, due: now)
+    }
+
     /// Gives a dead letter all its attempts and its time again.
     mutating func revive(at now: Instant) {
         attempts = 0

@@ -166,6 +166,17 @@ package struct JobRequests: Sendable {
         try changeLease(token, in: &table, at: now) { $0.fail(at: now, delay: delay) }
     }
 
+    /// Ends a lease whose work has not begun, so that it counts as no attempt.
+    package func giveBack<Table: JobTable>(
+        _ token: LeaseToken,
+        in table: inout Table,
+        at now: Instant
+    )
+        throws(Table.Failure) -> Outcome
+    {
+        try changeLease(token, in: &table, at: now) { $0.giveBack(at: now) }
+    }
+
     /// Lets a dead letter wait again, or with `isDiscarded` finishes it.
     package func endDeadLetter<Table: JobTable>(
         _ id: Job.ID,

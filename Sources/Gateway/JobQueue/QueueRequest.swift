@@ -31,6 +31,8 @@ package struct QueueRequest: Equatable, Sendable {
         case acknowledge([LeaseToken])
         case extend([LeaseToken], by: Duration, worker: String)
         case release([LeaseToken], delay: Duration?)
+        /// Ends leases whose work has not begun.
+        case giveBack([LeaseToken])
         case listDead(after: Job.ID?, limit: Int, hasPayloads: Bool)
         case endDead([Job.ID], isDiscarded: Bool)
         /// Counts the queue; all queues if its name is empty.
@@ -58,7 +60,8 @@ package struct QueueRequest: Equatable, Sendable {
     package var size: Int {
         switch action {
         case .add(let jobs, _): jobs.reduce(0) { $0 + $1.payload.count + JobTally.bytesOfJob }
-        case .acknowledge(let tokens), .extend(let tokens, _, _), .release(let tokens, _):
+        case .acknowledge(let tokens), .extend(let tokens, _, _), .release(let tokens, _),
+            .giveBack(let tokens):
             tokens.count * JobTally.bytesOfJob
         case .endDead(let ids, _): ids.count * JobTally.bytesOfJob
         case .lease, .listDead, .count: JobTally.bytesOfJob
@@ -105,6 +108,9 @@ package struct QueueRequest: Equatable, Sendable {
             writer.add(list: ids) { $0.add($1) }
             writer.add(isDiscarded)
         case .count: writer.add(7)
+        case .giveBack(let tokens):
+            writer.add(8)
+            writer.add(list: tokens) { $0.add($1) }
         }
         return writer.bytes
     }
@@ -142,6 +148,7 @@ extension JobReader {
             .listDead(after: optional { $0.id() }, limit: count(atMost: limit), hasPayloads: flag())
         case 6: .endDead(list(atMost: limit) { $0.id() }, isDiscarded: flag())
         case 7: .count
+        case 8: .giveBack(list(atMost: limit) { $0.token() })
         default: nil
         }
     }

@@ -243,6 +243,17 @@ private final class Holders {
         #expect(cluster.count()?.running == 0)
     }
 
+    @Test func `a lease that is given back counts as no attempt`() {
+        let cluster = Holders(2)
+        var options = JobOptions()
+        options.attempts = 1
+        cluster.add([NewJob(id: 1, options: options, payload: [])])
+        _ = cluster.ask(.giveBack(cluster.leased(cluster.wait()) ?? []))
+        _ = cluster.ask(.release(cluster.leased(cluster.wait()) ?? [], delay: nil))
+        let job = cluster.tables[cluster.ranked[0]]?.all[1]?.job
+        #expect(job?.state == .dead && job?.attempts == 1 && job?.leases == 2)
+    }
+
     @Test func `the second holder counts and serves the jobs of a dead first one`() {
         let cluster = Holders(3)
         cluster.add(cluster.jobs(2))

@@ -134,7 +134,7 @@ final class JobDriver: Sendable {
         guard waiter == nil, case .reply(.leased(let jobs), _) = output, !jobs.isEmpty else {
             return
         }
-        post(.request(QueueRequest(.release(jobs.map(\.token), delay: .zero), in: ""), 0))
+        post(.request(QueueRequest(.giveBack(jobs.map(\.token)), in: ""), 0))
     }
 
     // MARK: Transactions

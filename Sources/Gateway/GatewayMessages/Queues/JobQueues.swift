@@ -66,7 +66,7 @@ package final class JobQueues: Sendable {
 
     package func membersChanged() {
         driver?.membersChanged()
-        client.membersChanged()
+        client.calls.membersChanged()
     }
 
     /// This node's part of the queues; `nil` if it has a disk for jobs and cannot tell.
@@ -175,7 +175,7 @@ package final class JobQueues: Sendable {
     ///
     /// The only holder goes on until `retire`, since requests that are finishing may add jobs.
     package func beginStop() async {
-        client.endWaits()
+        client.calls.endLeases()
         if otherHolders > 0 { await retire() } else { driver?.endWaits() }
     }
 

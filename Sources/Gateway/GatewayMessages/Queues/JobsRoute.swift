@@ -73,7 +73,7 @@ extension Deadline {
     static func holder(after wait: Duration = .zero, cancelsWork: Bool = false, isSafe: Bool = true)
         -> Deadline
     {
-        let time = wait + QueueClient.timeout + QueueClient.callTimeout + .seconds(1)
+        let time = wait + QueueClient.timeout + HolderCalls.timeout + .seconds(1)
         return Deadline(time, or: .holderUnavailable([], isSafe: isSafe), cancelsWork: cancelsWork)
     }
 }

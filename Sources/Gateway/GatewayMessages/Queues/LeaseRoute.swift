@@ -77,7 +77,11 @@ struct LeaseRoute: Sendable {
     }
 
     private func release(_ request: Request) async throws(Problem) -> Response {
-        try request.query.allow("delay")
+        try request.query.allow("delay", "begun")
+        guard try request.query.flag("begun") ?? true else {
+            try request.query.allow("begun")
+            return try Self.response(await change(request, by: QueueRequest.Action.giveBack))
+        }
         let delay = try request.query.single("delay").map { text throws(Problem) in
             try Duration.read(
                 text,

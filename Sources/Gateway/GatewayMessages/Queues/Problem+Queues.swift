@@ -27,12 +27,14 @@ extension Problem {
             .with(\.members, members.isEmpty ? nil : members)
     }
 
-    static let leaseWhileStopping = Problem(
-        .serviceUnavailable,
-        "node-stopped",
-        "The node is stopping, and hands out no more jobs; ask again later, or ask another node.",
-        retry: .afterOneSecond
-    )
+    static func stopping(isSafe: Bool = true) -> Problem {
+        let detail =
+            isSafe
+            ? "The node is stopping; ask again later, or ask another node."
+            : "The node is stopping; the request may have been carried out."
+        let retry: Retry = isSafe ? .afterOneSecond : .useless
+        return Problem(.serviceUnavailable, "node-stopped", detail, retry: retry)
+    }
 
     static let noDiskForJobs = Problem(
         .conflict,

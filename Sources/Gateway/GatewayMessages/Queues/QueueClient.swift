@@ -11,21 +11,11 @@ import Synchronization
 /// Each request may be repeated at another holder: ids are chosen before, and a lease whose reply
 /// is lost ends by itself.
 final class QueueClient: Sendable {
-    /// The requests in progress at one member.
-    private struct Pending: Sendable {
-        var leases: Set<Task<QueueReply, Never>> = []
-        var others: Set<Task<QueueReply, Never>> = []
-    }
-
     /// How long a request looks for a holder that answers.
     static let timeout: Duration = .seconds(10)
-    /// How long one holder may take, beside the time for which it waits.
-    static let callTimeout: Duration = .seconds(7)
     private static let retryPause: Duration = .milliseconds(50)
     /// The longest wait of one call; a longer one would not notice a holder that hangs.
     private static let longestWait: Duration = .seconds(30)
-    /// Calls that wait at one holder, of the 1,024 that a lane carries; further workers poll.
-    private static let waitLimit: Int = 512
     private static let pollInterval: Duration = .seconds(1)
 
     let access: NodeAccess
@@ -33,13 +23,13 @@ final class QueueClient: Sendable {
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
     private let ids = Mutex(JobIDs(chance: .random(in: 0 ... .max)))
-    private let pending = Mutex<[String: Pending]>([:])
-    private let isEnding = Atomic(false)
+    let calls: HolderCalls
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
         self.access = access
         self.directory = directory
         self.driver = driver
+        calls = HolderCalls(access, driver)
     }
 
     func newIDs(_ count: Int, for queue: String) -> [Job.ID] {
@@ -51,97 +41,39 @@ final class QueueClient: Sendable {
         return view
     }
 
-    /// Ends the requests at members that have gone.
-    ///
-    /// A call would wait some seconds for a crashed member's restart, while another holder is ready.
-    func membersChanged() {
-        guard !pending.withLock(\.isEmpty) else { return }
-        // The roster's thread must not wait for a list of all members.
-        Task {
-            guard let members = directory.view?.members.members else { return }
-            let gone = pending.withLock {
-                $0.filter { members[$0.key]?.standing ?? .away == .away }
-            }
-            // A member that stops still answers, and may have leased jobs.
-            for (member, requests) in gone where !access.roster.isPresent(member) {
-                for task in requests.leases.union(requests.others) { task.cancel() }
-            }
-        }
-    }
-
-    /// Returns the reply of one member; `failed` if it may have carried the request out.
-    ///
-    /// Uses a task of its own, which `membersChanged` and `endWaits` can cancel.
-    private func ask(_ member: String, _ request: QueueRequest) async -> QueueReply {
-        let isLease = if case .lease = request.action { true } else { false }
-        let task = Task { await call(member, request, within: request.wait + Self.callTimeout) }
-        let list: WritableKeyPath<Pending, Set<Task<QueueReply, Never>>> =
-            isLease ? \.leases : \.others
-        pending.withLock { _ = $0[member, default: Pending()][keyPath: list].insert(task) }
-        defer {
-            pending.withLock { pending in
-                pending[member]?[keyPath: list].remove(task)
-                if pending[member].map({ $0.leases.isEmpty && $0.others.isEmpty }) == true {
-                    pending[member] = nil
-                }
-            }
-        }
-        // Either may have come before the task was listed.
-        if isLease && isEnding.load(ordering: .acquiring) || !access.roster.isPresent(member) {
-            task.cancel()
-        }
-        return await withTaskCancellationHandler {
-            await task.value
-        } onCancel: {
-            task.cancel()
-        }
-    }
-
-    private func call(_ member: String, _ request: QueueRequest, within timeout: Duration) async
-        -> QueueReply
-    {
-        if let driver, member == access.roster.localName { return await driver.ask(request) }
-        do throws(CallError) {
-            let bytes = try await access.call(
-                .queue,
-                of: member,
-                body: request.bytes,
-                within: timeout
-            )
-            return QueueReply.read(bytes) ?? .failed
-        } catch {
-            switch error {
-            case .unknownMember, .memberNotAlive, .notCapable, .unreachable, .busy, .unknownMethod:
-                return .later
-            default: return .failed
-            }
-        }
-    }
-
     /// Asks the first holder, then the second, until one has carried the request out.
     func ask(_ request: QueueRequest) async throws(Problem) -> (reply: QueueReply, member: String) {
         let end = ContinuousClock.now + Self.timeout
         let added: Job.ID? =
             if case .add(let jobs, _) = request.action { jobs.first?.id } else { nil }
         var mayBeDone = false
+        var isSafe: Bool { !mayBeDone || added?.hasKey != false }
         while true {
             let members = try view().members
-            let asked =
+            let holders =
                 added != nil
                 ? members.holders(of: request.queue) : members.servers(of: request.queue)
-            guard !asked.isEmpty || mayBeDone else { throw .noHolder }
-            for member in asked where .now < end {
-                switch await ask(member, request) {
+            guard !holders.isEmpty || mayBeDone else { throw .noHolder }
+            var untried = holders[...]
+            while .now < end, let member = untried.popFirst() {
+                switch await calls.ask(member, request) {
                 case .later: continue
                 case .failed: mayBeDone = true
                 // A refusal says that nothing was stored.
-                case .refused where mayBeDone:
-                    throw .holderUnavailable(asked, isSafe: added?.hasKey != false)
+                case .refused where mayBeDone: throw .holderUnavailable(holders, isSafe: isSafe)
                 case let reply: return (reply, member)
                 }
+                // A node that is cut off takes half a minute to find the holders dead.
+                let name = access.roster.localName
+                if added != nil, member == holders[0], !holders.contains(name),
+                    members.members[name]?.standing == .holding
+                {
+                    untried.insert(name, at: untried.startIndex)
+                }
             }
+            guard !access.node.readiness.isLeaving else { throw .stopping(isSafe: isSafe) }
             guard await pause(Self.retryPause, before: end) else {
-                throw .holderUnavailable(asked, isSafe: !mayBeDone || added?.hasKey != false)
+                throw .holderUnavailable(holders, isSafe: isSafe)
             }
         }
     }
@@ -167,7 +99,7 @@ final class QueueClient: Sendable {
                 }
             }
             for (member, items) in referred {
-                let reply = await ask(member, QueueRequest(action(items), in: queue))
+                let reply = await calls.ask(member, QueueRequest(action(items), in: queue))
                 for (item, outcome) in reply.outcomes(of: items) where outcome != .changed {
                     if outcome == .outdated { outdated.append(item) } else { open.append(item) }
                 }
@@ -202,23 +134,32 @@ final class QueueClient: Sendable {
 
     /// Waits for jobs at whichever member serves the queue; returns none after the wait.
     func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> [JobRequests.Leased] {
-        guard !isEnding.load(ordering: .acquiring) else { throw .leaseWhileStopping }
+        guard !calls.areLeasesEnded else { throw .stopping() }
         let end = ContinuousClock.now + wanted.wait
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now
-        while !isEnding.load(ordering: .acquiring) {
+        while !calls.areLeasesEnded {
             let asked = try view().members.servers(of: queue)
             guard !asked.isEmpty else { throw .noHolder }
             var pauseTime = Self.retryPause
             for member in asked {
-                let polls = isCrowded(member)
+                let polls = calls.isCrowded(member)
                 let start = ContinuousClock.now
                 let wait = polls ? .zero : min(max(.zero, end - start), Self.longestWait)
-                let reply = await ask(member, QueueRequest(wanted.action(waiting: wait), in: queue))
+                let reply = await calls.ask(
+                    member,
+                    QueueRequest(wanted.action(waiting: wait), in: queue)
+                )
                 guard case .leased(let jobs) = reply else {
                     // The member has taken the request, and has gone while it waited.
-                    if .now - start > Self.callTimeout, .now - start < wait { silentSince = .now }
+                    if .now - start > HolderCalls.timeout, .now - start < wait {
+                        silentSince = .now
+                    }
                     continue
+                }
+                if Task.isCancelled, !jobs.isEmpty {
+                    let request = QueueRequest(.giveBack(jobs.map(\.token)), in: queue)
+                    Task { await calls.ask(member, request) }
                 }
                 if !jobs.isEmpty || .now >= end { return jobs }
                 silentSince = .now
@@ -230,17 +171,6 @@ final class QueueClient: Sendable {
             }
         }
         return []
-    }
-
-    private func isCrowded(_ member: String) -> Bool {
-        member != access.roster.localName
-            && pending.withLock { $0[member]?.leases.count ?? 0 >= Self.waitLimit }
-    }
-
-    /// Sends the waiting workers away, and refuses further ones.
-    func endWaits() {
-        isEnding.store(true, ordering: .releasing)
-        for task in pending.withLock({ $0.values.flatMap(\.leases) }) { task.cancel() }
     }
 }
 
