@@ -6,19 +6,21 @@ import TextForms
 ///
 /// From the highest bit down, an id has:
 ///
-///     without a key   0 | 63 random bits of the process | a counter of 40 bits | queue
+///     without a key   0 | 41 bits of the time | 46 random bits | the line in 16 | queue
 ///     with a key      1 | 63 bits of the key | 24 of the payloads | the line in 16 | queue
 ///
 /// Jobs that are added together are neighbours on the disk. The 24 bits of the queue's name keep a
 /// client that may use one queue from finishing the jobs of another.
-package struct JobIDs: Sendable {
-    private var next: Job.ID
-
-    package init(chance: UInt64) { next = Job.ID(chance >> 1) << 64 }
-
-    package mutating func take(_ count: Int, for queue: String) -> [Job.ID] {
-        defer { next += Job.ID(count) << 24 }
-        return Self.series(count, from: next, for: queue)
+package enum JobIDs {
+    /// - `chance`: new for each request; a machine that resumes from a snapshot would repeat a counter.
+    package static func random(
+        _ count: Int,
+        unixMilliseconds time: Int64,
+        chance: UInt64,
+        for queue: String
+    ) -> [Job.ID] {
+        let bits = Job.ID(time & (1 << 41 - 1)) << 46 | Job.ID(chance >> 18)
+        return series(count, from: bits << 40, for: queue)
     }
 
     /// - `key`, `payloads`: cryptographic hashes of the queue with the key, and of all payloads.

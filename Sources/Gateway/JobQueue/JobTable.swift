@@ -48,9 +48,13 @@ package struct JobRecord: Equatable, Sendable {
 
     /// When the record is deleted; `nil` unless it is a tombstone.
     package var removal: Instant? {
-        guard let endedAt else { return nil }
-        guard copies.allSatisfy({ $0.state == .current }) else { return endedAt + Self.absence }
-        return endedAt + (remembersKey ? Self.keyMemory : Self.memory)
+        copies.allSatisfy { $0.state == .current }
+            ? earliestRemoval : endedAt.map { $0 + Self.absence }
+    }
+
+    /// The removal if every member has confirmed the tombstone.
+    package var earliestRemoval: Instant? {
+        endedAt.map { $0 + (remembersKey ? Self.keyMemory : Self.memory) }
     }
 
     package var remembersKey: Bool { job.state == .done && job.id.hasKey }
@@ -105,9 +109,12 @@ package protocol JobTable {
     ///
     /// It may return fewer than there are. Repeated calls return each of them in the end.
     mutating func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord]
+    /// No tombstone is to be removed earlier.
     func nextRemoval() throws(Failure) -> Instant?
 
     /// Inserts or replaces a record; a tombstone loses its payload.
+    ///
+    /// A restart may lose a change that leaves the job as it is.
     ///
     /// - `payload`: for a record that has none yet.
     mutating func save(_ record: JobRecord, payload: [UInt8]?) throws(Failure)

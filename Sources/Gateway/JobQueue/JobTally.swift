@@ -34,16 +34,31 @@ package struct JobTally: Equatable, Sendable {
     package init() {}
 
     package mutating func replace(_ former: Entry?, by next: Entry?) {
-        // Adding first keeps the entries of a queue with one job from being made anew.
+        // Each job is saved six times, and most of these change few sums.
+        if let next { countUnsent(of: next.record, beyond: former?.record, by: 1) }
+        if let former { countUnsent(of: former.record, beyond: next?.record, by: -1) }
+        if let former, let next, former.bytes == next.bytes,
+            former.record.isCounted(like: next.record)
+        {
+            if next.record.isScheduled { changedQueues.insert(next.record.job.queue) }
+            return
+        }
         if let next { count(next, by: 1) }
         if let former { count(former, by: -1) }
+    }
+
+    private mutating func countUnsent(of record: JobRecord, beyond other: JobRecord?, by sign: Int)
+    {
+        for copy in record.copies
+        where copy.state != .current && other?.isUnsent(to: copy.member) != true {
+            unsent.add(sign, to: copy.member)
+        }
     }
 
     func bytes(of queue: String) -> Int { queues[queue]?.reduce(0) { $0 + $1.bytes } ?? 0 }
 
     private mutating func count(_ entry: Entry, by sign: Int) {
         let record = entry.record
-        for copy in record.copies where copy.state != .current { unsent.add(sign, to: copy.member) }
         if record.remembersKey { keys += sign }
         guard record.endedAt == nil else { return }
         let size = sign * (entry.bytes + Self.bytesOfJob)
@@ -55,20 +70,33 @@ package struct JobTally: Equatable, Sendable {
     }
 }
 
+extension JobRecord {
+    private func isPartner(_ copy: Copy) -> Bool {
+        (copy.state != .lacking || copy.ownRun == nil) && job.keepers.contains(copy.member)
+    }
+
+    fileprivate var partners: [String] { copies.filter(isPartner).map(\.member) }
+
+    /// Whether both records are living jobs of one group.
+    fileprivate func isCounted(like other: JobRecord) -> Bool {
+        endedAt == nil && other.endedAt == nil && isScheduled == other.isScheduled
+            && job.queue == other.job.queue && job.primary == other.job.primary
+            && copies.elementsEqual(other.copies) {
+                $0.member == $1.member && isPartner($0) == other.isPartner($1)
+            }
+    }
+}
+
 extension [JobTally.Group] {
     /// Returns whether no group is left.
     fileprivate mutating func count(_ record: JobRecord, by sign: Int, bytes: Int) -> Bool {
         let job = record.job
-        let partners = record.copies.lazy
-            .filter {
-                ($0.state != .lacking || $0.ownRun == nil) && job.keepers.contains($0.member)
-            }
-            .map(\.member)
+        let partners = record.partners
         let index =
-            firstIndex { $0.primary == job.primary && $0.partners.elementsEqual(partners) }
+            firstIndex { $0.primary == job.primary && $0.partners == partners }
             ?? endIndex
         if index == endIndex {
-            append(JobTally.Group(primary: job.primary, partners: [String](partners)))
+            append(JobTally.Group(primary: job.primary, partners: partners))
         }
         self[index].jobs += sign
         self[index].dead += job.state == .dead ? sign : 0

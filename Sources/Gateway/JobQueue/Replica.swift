@@ -86,6 +86,10 @@ struct Replica: Sendable {
         guard record.endedAt == nil else { return }
         let keepers = record.job.keepers
         let holders = members.rank(record.job.queue)
+        let isInPlace =
+            record.job.primary == holders.first && keepers.count == holders.count
+            && holders.allSatisfy(keepers.contains) && keepers.contains(name)
+        if isInPlace, !record.copies.contains(where: { $0.state == .lacking }) { return }
         func isCurrent(_ member: String) -> Bool {
             member == name || record[member]?.state == .current && record[member]?.ownRun == run
         }

@@ -18,7 +18,7 @@ private final class Holders {
     private var members: [String: QueueMember] = [:]
     private(set) var replies: [Holder.Ticket: QueueReply] = [:]
     private var lastTicket: Holder.Ticket = 0
-    private var ids = JobIDs(chance: 7)
+    private var requests: Int64 = 0
 
     init(_ count: Int, limitBytes: Int = 1 << 20) {
         var names = (1...count).map { "n\($0)" }
@@ -100,7 +100,10 @@ private final class Holders {
         var options = JobOptions()
         options.delay = delay
         let payload = [UInt8](repeating: 1, count: bytes)
-        return ids.take(count, for: "q").map { NewJob(id: $0, options: options, payload: payload) }
+        requests += 1
+        return JobIDs.random(count, unixMilliseconds: requests, chance: 7, for: "q").map {
+            NewJob(id: $0, options: options, payload: payload)
+        }
     }
 
     @discardableResult

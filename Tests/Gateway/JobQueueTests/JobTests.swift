@@ -30,8 +30,9 @@ import Testing
     }
 
     @Test func `ids and tokens are read as they are written, and belong to one queue`() {
-        var ids = JobIDs(chance: .max)
-        let all = ids.take(2, for: "mail") + ids.take(1, for: "mail")
+        let all = [(2, 5), (1, 6)].flatMap { count, time in
+            JobIDs.random(count, unixMilliseconds: 1 << 41 + time, chance: .max, for: "mail")
+        }
         #expect(all.sorted() == all && Set(all).count == 3)
         #expect(all.allSatisfy { $0.isOf(queue: "mail") && !$0.isOf(queue: "maim") && !$0.hasKey })
         #expect(all.map { Job.ID(jobText: $0.jobText.utf8) } == all)

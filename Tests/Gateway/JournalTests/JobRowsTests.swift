@@ -38,7 +38,6 @@ extension JobStore {
                 try table.records(after: nil, limit: 99), try table.records(after: 7, limit: 5),
             ]
             for id: Job.ID in 0..<30 { payloads.append(try table.payload(id)) }
-            times = [try table.nextRemoval()]
             for (queue, member) in [("p", "a"), ("p", "b"), ("q", "a"), ("q", "b")] {
                 records.append(try table.due(in: queue, of: member, by: now, limit: 3))
                 records.append(try table.deadLetters(in: queue, after: 3, limit: 3))
@@ -74,7 +73,7 @@ extension JobStore {
         record.copies = [
             JobRecord.Copy(of: "b", one(of: .lacking, .behind, .current), ownRun: one(of: nil, 4))
         ]
-        return (record, [UInt8](repeating: UInt8(record.job.id), count: chance.index(below: 5_000)))
+        return (record, [UInt8](repeating: UInt8(record.job.id), count: chance.index(below: 1_000)))
     }
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
@@ -88,12 +87,20 @@ extension JobStore {
             try await folder.once { journal in
                 let store = JobStore(journal)
                 for _ in 0..<12 {
-                    let changes = (0..<8).map { _ in Self.change(&chance) }
+                    // Changes that leave the job as it is are written later.
+                    let confirmed = model.records(after: nil, limit: 9).map { known in
+                        var record = known
+                        record.copies[0].state = chance.index(below: 2) == 0 ? .current : .behind
+                        return Change(record, [])
+                    }
+                    let changes = confirmed + (0..<8).map { _ in Self.change(&chance) }
+                    let writesAll = chance.index(below: 4) == 0
                     let now = Instant.origin + chance.part(of: .seconds(100))
                     let fails = chance.index(below: 4) == 0
                     let result: Void? = try? await store.change { rows throws(JobRows.Failure) in
                         for (record, payload) in changes { try rows.save(record, payload: payload) }
                         try rows.removeTombstones(by: now, limit: 99)
+                        if writesAll { try rows.writeAll() }
                         if fails {
                             throw JobRows.Failure(cause: StorageFailure(code: 13, words: ""))
                         }
@@ -108,6 +115,11 @@ extension JobStore {
                     }
                     #expect(answers == Answers(of: &model, at: now), "seed \(seed)")
                 }
+                let review = try await store.change { rows throws(JobRows.Failure) in
+                    try rows.writeAll()
+                    return try rows.nextRemoval()
+                }
+                #expect(review ?? .distantFuture <= model.nextRemoval() ?? .distantFuture)
             }
         }
     }

@@ -6,6 +6,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import JobQueue
+import Reactor
 import TextForms
 import WireSecurity
 
@@ -22,9 +23,7 @@ struct JobsRoute: Sendable {
         let minCopies = try Self.minCopies(in: request.query)
         let key = try IdempotencyKey(request.fields)
         var jobs = try JobsRequest(request).jobs
-        let ids =
-            key.map { Self.ids(of: jobs, in: queue, key: $0.text) }
-            ?? client.newIDs(jobs.count, for: queue)
+        let ids = Self.ids(of: jobs, in: queue, key: key?.text)
         for index in jobs.indices { jobs[index].id = ids[index] }
         let adding = QueueRequest(.add(jobs, minCopies: minCopies), in: queue)
         return .task(.holder(after: Holder.copyLimit, isSafe: key != nil)) {
@@ -53,7 +52,16 @@ struct JobsRoute: Sendable {
         }
     }
 
-    private static func ids(of jobs: [NewJob], in queue: String, key: String) -> [Job.ID] {
+    private static func ids(of jobs: [NewJob], in queue: String, key: String?) -> [Job.ID] {
+        guard let key else {
+            let now = WallClock.microseconds / 1_000
+            return JobIDs.random(
+                jobs.count,
+                unixMilliseconds: now,
+                chance: .random(in: 0 ... .max),
+                for: queue
+            )
+        }
         var payloads: [UInt8] = []
         for job in jobs {
             withUnsafeBytes(of: UInt32(job.payload.count).bigEndian) { payloads += $0 }

@@ -4,7 +4,6 @@ import GatewayCluster
 import GatewayRequests
 import JobQueue
 import Memberlist
-import Synchronization
 
 /// Brings the requests of this node's clients to the holders of their queue.
 ///
@@ -22,7 +21,6 @@ final class QueueClient: Sendable {
     let directory: HolderDirectory
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
-    private let ids = Mutex(JobIDs(chance: .random(in: 0 ... .max)))
     let calls: HolderCalls
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
@@ -30,10 +28,6 @@ final class QueueClient: Sendable {
         self.directory = directory
         self.driver = driver
         calls = HolderCalls(access, driver)
-    }
-
-    func newIDs(_ count: Int, for queue: String) -> [Job.ID] {
-        ids.withLock { $0.take(count, for: queue) }
     }
 
     func view() throws(Problem) -> HolderDirectory.View {

@@ -3,17 +3,6 @@
 import DequeModule
 import JobQueue
 
-/// A row of the table `job`.
-struct JobRow: Sendable {
-    let record: JobRecord
-    /// Bytes of the payload.
-    let size: Int
-    /// The number of the payload's row; `nil` in a tombstone.
-    let payload: Int64?
-
-    var entry: JobTally.Entry { (record, size) }
-}
-
 /// What `JobRows` keeps between transactions; all of it follows from the tables.
 ///
 /// Its size grows with queues and members, but not with jobs.
@@ -27,12 +16,18 @@ struct JobMemory: Sendable {
     /// The latest rows; `nil` for an id that has none. A job is read six times within a moment.
     private var newer: [Job.ID: JobRow?] = [:]
     private var older: [Job.ID: JobRow?] = [:]
+    /// Rows in which only the news of their copies is not on the disk yet.
+    ///
+    /// Most are soon written anyway. If the process ends first, their jobs are offered again.
+    private(set) var unwritten: [Job.ID: JobRow] = [:]
     /// The changes since the last commit.
     private var changes: [(former: JobRow?, next: JobRow?)] = []
 
     init(lastPayload: Int64) { self.lastPayload = lastPayload }
 
-    func recent(_ id: Job.ID) -> JobRow?? { newer[id] ?? older[id] }
+    func recent(_ id: Job.ID) -> JobRow?? {
+        newer[id] ?? older[id] ?? unwritten[id].map(Optional.some)
+    }
 
     mutating func remember(_ row: JobRow?, as id: Job.ID) {
         if newer.count >= Self.cacheLimit {
@@ -47,9 +42,12 @@ struct JobMemory: Sendable {
         return lastPayload
     }
 
-    mutating func replace(_ former: JobRow?, by next: JobRow?) {
+    /// - `isWritten`: whether the table has `next`.
+    mutating func replace(_ former: JobRow?, by next: JobRow?, isWritten: Bool = true) {
         guard let id = (next ?? former)?.record.job.id else { return }
         changes.append((former, next))
+        if !isWritten || !unwritten.isEmpty { unwritten[id] = isWritten ? nil : next }
+        guard former !== next else { return }
         tally.replace(former?.entry, by: next?.entry)
         if next != nil || recent(id) != nil { remember(next, as: id) }
         for copy in next?.record.copies ?? [] where copy.state != .current {
@@ -63,8 +61,9 @@ struct JobMemory: Sendable {
     }
 
     mutating func rollBack() {
-        for change in changes.reversed() {
-            tally.replace(change.next?.entry, by: change.former?.entry)
+        for (former, next) in changes.reversed() {
+            tally.replace(next?.entry, by: former?.entry)
+            if let id = (next ?? former)?.record.job.id { unwritten[id] = former }
         }
         changes = []
         newer = [:]

@@ -4,28 +4,14 @@ package import Determinism
 package import JobQueue
 
 /// The jobs of queues as one transaction sees them; `JobStore` lends it.
-///
-/// The column `record` has all of a job but its payload. The other columns repeat what is searched.
 package struct JobRows: JobTable {
     /// SQLite's error; it ends the transaction.
     package struct Failure: Error {
         let cause: StorageFailure
     }
 
-    /// Part of format 6.
-    static let tables: String = """
-        CREATE TABLE job (
-            id BLOB PRIMARY KEY, queue BLOB NOT NULL, primary_member BLOB NOT NULL,
-            state INTEGER NOT NULL, due INTEGER, removal INTEGER, payload INTEGER,
-            size INTEGER NOT NULL, record BLOB NOT NULL
-        ) STRICT, WITHOUT ROWID;
-        CREATE INDEX job_due ON job (queue, primary_member, due, state) WHERE due IS NOT NULL;
-        CREATE INDEX job_dead ON job (queue) WHERE state = 2 AND removal IS NULL;
-        CREATE INDEX job_removal ON job (removal) WHERE removal IS NOT NULL;
-        CREATE TABLE job_payload (number INTEGER PRIMARY KEY, payload BLOB NOT NULL) STRICT;
-        """
-
-    private static let select: String = "SELECT record, size, payload FROM job "
+    /// Rows that `JobMemory.unwritten` may have.
+    private static let unwrittenLimit: Int = 16_384
     /// Finished jobs whose idempotency key is remembered; beyond, the oldest are forgotten early.
     private static let keyLimit: Int = 1_000_000
     /// Rows that one search for unsent records reads.
@@ -43,7 +29,7 @@ package struct JobRows: JobTable {
         }
         let last = try connection.row("SELECT ifnull(max(number), 0) FROM job_payload")
         var counted = JobMemory(lastPayload: try last?.integer(0) ?? 0)
-        try connection.scan(Self.select) { row throws(StorageFailure) in
+        try connection.scan(JobRow.select) { row throws(StorageFailure) in
             counted.tally.replace(nil, by: try JobRow(row).entry)
             return true
         }
@@ -72,10 +58,15 @@ package struct JobRows: JobTable {
 
     package func payload(_ id: Job.ID) throws(Failure) -> [UInt8]? {
         let row = if let known = memory.recent(id) { known } else { try storedRow(id) }
-        guard let number = row?.payload else { return nil }
-        return try values("SELECT payload FROM job_payload WHERE number = ?", [.integer(number)]) {
-            row throws(StorageFailure) in try row.bytes(0)
-        }.first
+        switch row?.payload {
+        case .inline(let bytes): return bytes
+        case .apart(let number, _):
+            let sql = "SELECT payload FROM job_payload WHERE number = ?"
+            return try values(sql, [.integer(number)]) { row throws(StorageFailure) in
+                try row.bytes(0)
+            }.first
+        default: return nil
+        }
     }
 
     package mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord] {
@@ -120,7 +111,7 @@ package struct JobRows: JobTable {
         throws(Failure) -> [JobRecord]
     {
         try rows(
-            "INDEXED BY job_dead WHERE queue = ? AND state = 2 AND removal IS NULL AND id > ? "
+            "INDEXED BY job_dead WHERE queue = ? AND state = 2 AND review IS NULL AND id > ? "
                 + "ORDER BY id LIMIT ?",
             [.name(queue), .id(id), .count(limit)]
         ).map(\.record)
@@ -149,69 +140,88 @@ package struct JobRows: JobTable {
     }
 
     package func nextRemoval() throws(Failure) -> Instant? {
-        try time("SELECT removal FROM job WHERE removal IS NOT NULL ORDER BY removal LIMIT 1", [])
+        try time("SELECT review FROM job WHERE review IS NOT NULL ORDER BY review LIMIT 1", [])
     }
 
     // MARK: Writing
 
     package mutating func save(_ record: JobRecord, payload: [UInt8]?) throws(Failure) {
         let former = try row(record.job.id)
-        var next = JobRow(record: record, size: former?.size ?? 0, payload: former?.payload)
-        if record.endedAt != nil, let number = next.payload {
-            try run("DELETE FROM job_payload WHERE number = ?", [.integer(number)])
-            next = JobRow(record: record, size: 0, payload: nil)
-        } else if record.endedAt == nil, next.payload == nil, let payload {
-            next = JobRow(record: record, size: payload.count, payload: memory.takePayloadNumber())
-            try run(
-                "INSERT OR FAIL INTO job_payload VALUES (?, ?)",
-                [.time(next.payload), .bytes(payload)]
-            )
+        if let former, former.record.job == record.job,
+            (former.review == nil) == (record.endedAt == nil),
+            former.review ?? .origin <= record.removal ?? .origin
+        {
+            let next = JobRow(record, former.payload, review: former.review)
+            memory.replace(former, by: next, isWritten: false)
+            if memory.unwritten.count > Self.unwrittenLimit { try writeAll() }
+            return
         }
-        try write(next, over: former)
-        memory.replace(former, by: next)
+        let kept = try keep(record.endedAt == nil, former?.payload ?? .none, or: payload)
+        try write(JobRow(record, kept, review: record.earliestRemoval), over: former)
     }
 
-    private func write(_ row: JobRow, over former: JobRow?) throws(Failure) {
-        let (record, job) = (row.record, row.record.job)
-        guard former?.hasColumns(of: row) != true else {
-            // SQLite would write the entry of each index whose column the statement names.
-            return try run(
-                "UPDATE OR FAIL job SET record = ? WHERE id = ?",
-                [.bytes(record.bytes), .id(job.id)]
-            )
+    private mutating func keep(_ isKept: Bool, _ stored: JobRow.Payload, or new: [UInt8]?)
+        throws(Failure) -> JobRow.Payload
+    {
+        switch (isKept, stored) {
+        case (true, .none):
+            guard let new, new.count > JobRow.inlineLimit else { return .inline(new ?? []) }
+            let number = memory.takePayloadNumber()
+            try run("INSERT OR FAIL INTO job_payload VALUES (?, ?)") {
+                $0.add(integer: number)
+                $0.add(bytes: new)
+            }
+            return .apart(number: number, size: new.count)
+        case (true, _): return stored
+        case (false, .apart(let number, _)):
+            try run("DELETE FROM job_payload WHERE number = ?") { $0.add(integer: number) }
+            return .none
+        case (false, _): return .none
         }
-        let columns: [StoredValue] = [
-            .id(job.id), .name(job.queue), .name(job.primary), .count(job.state.rawValue),
-            .instant(record.isScheduled ? job.due : nil), .instant(record.removal),
-            .time(row.payload), .count(row.size), .bytes(record.bytes),
-        ]
-        let insert = "INSERT OR FAIL INTO job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
-        let update = """
-            UPDATE OR FAIL job SET queue = ?2, primary_member = ?3, state = ?4, due = ?5,
-                removal = ?6, payload = ?7, size = ?8, record = ?9 WHERE id = ?1
-            """
-        try run(former == nil ? insert : update, columns)
+    }
+
+    private mutating func write(_ row: JobRow, over former: JobRow?) throws(Failure) {
+        try run(former == nil ? JobRow.insert : JobRow.update, bind: row.bind)
+        memory.replace(former, by: row)
+    }
+
+    /// Writes what only memory has of the copies.
+    mutating func writeAll() throws(Failure) {
+        for (id, row) in memory.unwritten.sorted(by: { $0.key < $1.key }) {
+            try run("UPDATE OR FAIL job SET record = ? WHERE id = ?") {
+                $0.add(bytes: row.record.bytes)
+                $0.add(id: id)
+            }
+            memory.replace(row, by: row)
+        }
     }
 
     package mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure) {
-        let order = " ORDER BY removal LIMIT ?"
-        var ended = try rows("WHERE removal <= ?" + order, [.instant(now), .count(limit)])
-        if case let excess = tally.keys - Self.keyLimit, excess > 0 {
-            // The tombstones of the last minutes still guard against late calls.
-            let later: [StoredValue] = [.instant(now + .seconds(120)), .count(min(excess, limit))]
-            ended += try rows("WHERE removal > ?" + order, later)
+        let order = " ORDER BY review LIMIT ?"
+        for row in try rows("WHERE review <= ?" + order, [.instant(now), .count(limit)]) {
+            if let removal = row.record.removal, removal > now {
+                try write(JobRow(row.record, .none, review: removal), over: row)
+            } else {
+                try delete(row)
+            }
         }
-        for row in ended {
-            try run("DELETE FROM job WHERE id = ?", [.id(row.record.job.id)])
-            memory.replace(row, by: nil)
-        }
+        guard case let excess = tally.keys - Self.keyLimit, excess > 0 else { return }
+        // The tombstones of the last minutes still guard against late calls.
+        let later: [StoredValue] = [.instant(now + .seconds(120)), .count(min(excess, limit))]
+        for row in try rows("WHERE review > ?" + order, later) { try delete(row) }
+    }
+
+    private mutating func delete(_ row: JobRow) throws(Failure) {
+        try run("DELETE FROM job WHERE id = ?") { $0.add(id: row.record.job.id) }
+        memory.replace(row, by: nil)
     }
 
     // MARK: Statements
 
     private func rows(_ condition: String, _ parameters: [StoredValue]) throws(Failure) -> [JobRow]
     {
-        try values(Self.select + condition, parameters, JobRow.init)
+        try values(JobRow.select + condition, parameters, JobRow.init)
+            .map { memory.unwritten[$0.record.job.id] ?? $0 }
     }
 
     private func time(_ sql: String, _ parameters: [StoredValue]) throws(Failure) -> Instant? {
@@ -236,26 +246,8 @@ package struct JobRows: JobTable {
         return values
     }
 
-    private func run(_ sql: String, _ parameters: [StoredValue]) throws(Failure) {
-        do { try connection.run(sql, parameters) } catch { throw Failure(cause: error) }
-    }
-}
-
-extension JobRow {
-    fileprivate init(_ row: CurrentRow) throws(StorageFailure) {
-        guard let record = JobRecord.read(UnsafeRawBufferPointer(try row.blob(0))) else {
-            throw .malformed("a job cannot be read")
-        }
-        let payload = record.endedAt == nil ? try? row.integer(2) : nil
-        self.init(record: record, size: try row.count(1), payload: payload)
-    }
-
-    /// Whether both rows differ only in the column `record`.
-    fileprivate func hasColumns(of other: JobRow) -> Bool {
-        let (own, theirs) = (record.job, other.record.job)
-        return own.state == theirs.state && own.due == theirs.due && own.primary == theirs.primary
-            && own.queue == theirs.queue && record.removal == other.record.removal
-            && payload == other.payload
+    private func run(_ sql: String, bind: (inout StatementParameters) -> Void) throws(Failure) {
+        do { try connection.run(sql, bind: bind) } catch { throw Failure(cause: error) }
     }
 }
 

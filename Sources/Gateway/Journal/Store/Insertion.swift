@@ -49,7 +49,7 @@ struct StatementParameters {
         name.withUTF8 { add(blob: UnsafeRawBufferPointer($0)) }
     }
 
-    private mutating func add(blob: UnsafeRawBufferPointer) {
+    mutating func add(blob: UnsafeRawBufferPointer) {
         guard !blob.isEmpty, blob.count <= free.count, let copy = free.baseAddress else {
             return bind { csqlite_bind_blob($0, $1, blob.baseAddress, UInt64(blob.count)) }
         }

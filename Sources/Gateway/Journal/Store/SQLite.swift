@@ -2,7 +2,6 @@
 
 import CSQLite
 import Determinism
-import Glibc
 import Reactor
 import Synchronization
 
@@ -71,6 +70,21 @@ final class Connection {
     /// Runs a statement that returns no rows.
     func run(_ sql: String, _ values: [StoredValue] = []) throws(StorageFailure) {
         try each(sql, values) { _ in true }
+    }
+
+    /// The same without an array for each value.
+    func run(_ sql: String, bind: (inout StatementParameters) -> Void) throws(StorageFailure) {
+        let statement = try prepared(sql)
+        let code = withUnsafeTemporaryAllocation(byteCount: 1_024, alignment: 1) { buffer in
+            var parameters = StatementParameters(of: statement, buffer: buffer)
+            bind(&parameters)
+            return parameters.code == SQLITE_OK ? sqlite3_step(statement) : parameters.code
+        }
+        defer {
+            _ = sqlite3_reset(statement)
+            _ = sqlite3_clear_bindings(statement)
+        }
+        guard code == SQLITE_DONE else { throw failure(code) }
     }
 
     /// Inserts a row for each element; `bind` adds its values.
@@ -325,55 +339,4 @@ enum StoredValue: Equatable {
     static func count(_ number: Int) -> StoredValue { .integer(Int64(number)) }
     static func name(_ name: String) -> StoredValue { .bytes(Array(name.utf8)) }
     static func name(_ name: String?) -> StoredValue { name.map { .name($0) } ?? .null }
-}
-
-/// SQLite's error for one statement.
-struct StorageFailure: Error, Equatable {
-    /// The extended result code (sqlite.org/rescode.html).
-    let code: Int32
-    let words: String
-    /// The system's error behind `code`; 0 without one.
-    var errno: Int32 = 0
-
-    /// The file holds a row that the journal cannot have written.
-    static func malformed(_ words: String) -> StorageFailure {
-        StorageFailure(code: 11, words: words)
-    }
-
-    static func wrongKind(in column: Int) -> StorageFailure {
-        .malformed("a row has a value of the wrong kind in column \(column)")
-    }
-
-    /// The low byte of an extended code is the primary one.
-    private var primary: Int32 { code & 0xff }
-
-    /// Whether there was no room, on the disk or below `JournalLimits.fileBytes`.
-    var isFull: Bool { primary == 13 }
-
-    /// The journal's error for the database in `file`.
-    ///
-    /// - `limit`: the file's limit in bytes, if the file has reached it.
-    func error(file: String, limit: Int?) -> JournalError {
-        switch primary {
-        case 5, 6: .busy(file: file)
-        case 8: .readOnly(file: file)
-        case 9: .interrupted(file: file)
-        case 10, 14: systemError(file: file)
-        case 11, 26: .corrupt(file: file, words)
-        case 13: limit.map { .limitReached(file: file, bytes: $0) } ?? .diskFull(file: file)
-        default: .refused(file: file, code: code, words)
-        }
-    }
-
-    /// The error for a failed read, write or opening, whose reason only the system knows.
-    private func systemError(file: String) -> JournalError {
-        switch errno {
-        case ENOSPC, EDQUOT: .diskFull(file: file)
-        case EROFS: .readOnly(file: file)
-        // The index of the log cannot grow (SQLITE_IOERR_SHMSIZE): there is no room either.
-        case _ where code == 10 | 19 << 8: .diskFull(file: file)
-        case _ where primary == 14: .cannotOpen(file: file, words)
-        default: .inputOutput(file: file, words)
-        }
-    }
 }

@@ -233,7 +233,7 @@ enum Schema {
         ALTER TABLE state RENAME COLUMN ping_deleted TO transient_deleted;
         ALTER TABLE consumer RENAME COLUMN pings TO transient;
         ALTER TABLE lease RENAME COLUMN pings TO transient;
-        """ + JobRows.tables,
+        """ + JobRow.tables,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.
