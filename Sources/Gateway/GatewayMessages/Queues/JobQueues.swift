@@ -187,6 +187,9 @@ package final class JobQueues: Sendable {
         await driver.stop()
         await wait(atMost: Self.flushTimeout, until: \.isFlushed)
         driver.retire()
-        if await holdings()?.jobs != 0 { try? await announce(.stopped) }
+        let held = await holdings()
+        // The second copies that a drain has left here hide no job from the others.
+        let isDrained = editor.present.jobs?.standing == .draining && held?.onlyHere == 0
+        if held?.jobs != 0, !isDrained { try? await announce(.stopped) }
     }
 }
