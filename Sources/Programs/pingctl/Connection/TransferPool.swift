@@ -13,6 +13,8 @@ final class TransferPool {
     private static let connectionLimit = 16
     /// The longest that libcurl is told to wait at once.
     private static let longestWait = Duration.seconds(600)
+    /// How long a request may still take after SIGINT or SIGTERM.
+    private static let lastWait: Duration = .seconds(1)
 
     /// When set, a wait ends the process as soon as its standard output has lost its reader.
     var output: Console?
@@ -60,6 +62,19 @@ final class TransferPool {
         return try finish(transfer)
     }
 
+    /// The same; returns `nil` if the request has not ended soon after SIGINT or SIGTERM.
+    func performUnlessInterrupted(_ request: TransferRequest) throws(PingctlError) -> HTTPReply? {
+        let transfer: Transfer = try start(request)
+        defer { cancel(transfer) }
+        var end: ContinuousClock.Instant?
+        while transfer.outcome == nil {
+            if Signals.haveInterrupted, end == nil { end = .now + Self.lastWait }
+            if let end, end <= .now { return nil }
+            try turn(until: end)
+        }
+        return try transfer.outcome?.get()
+    }
+
     /// Carries all transfers on until this one has ended.
     func finish(_ transfer: Transfer) throws(PingctlError) -> HTTPReply {
         while true {
@@ -92,6 +107,12 @@ final class TransferPool {
     /// Waits, and carries all transfers on meanwhile.
     func pause(until deadline: ContinuousClock.Instant) throws(PingctlError) {
         while ContinuousClock.now < deadline { try turn(until: deadline) }
+    }
+
+    /// Waits, but not after SIGINT or SIGTERM.
+    func pauseUnlessInterrupted(_ time: Duration) {
+        let end: ContinuousClock.Instant = .now + time
+        while .now < end, !Signals.haveInterrupted, (try? turn(until: end)) != nil {}
     }
 
     private func poll(_ wait: Duration) throws(PingctlError) {

@@ -74,6 +74,9 @@ struct ConsumeCommand: TableCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    /// Whether the run ends by itself.
+    var isFinite: Bool { drain || count != nil }
+
     func validate() throws {
         guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }
         guard !dead || !command.isEmpty else {

@@ -15,8 +15,7 @@ struct ConsumeLoop {
     private let session: CommandContext
     private var polling: Polling
     private var table: MessageTable
-    /// `nil` unless lines go into a pipe.
-    private var feeder: PipeFeeder?
+    private var printer: PagePrinter
     private var finished: Int = 0
     private var failed: Int = 0
 
@@ -24,18 +23,14 @@ struct ConsumeLoop {
         (self.options, self.client, self.session) = (options, client, session)
         polling = Polling(client, options.staying.reconnection(session.console))
         table = MessageTable(session.console)
-        guard options.command.isEmpty, session.format != .json else { return }
-        feeder = PipeFeeder(
-            lease: options.consumer.lease,
-            isFinite: options.drain || options.count != nil
-        )
+        printer = PagePrinter(session, lease: options.consumer.lease, isFinite: options.isFinite)
     }
 
     mutating func run() throws(PingctlError) -> ExitStatus {
         var left: Int = options.count ?? .max
         while left > 0 {
             // Messages that a slow reader has not got belong to a drain too.
-            let isOwed: Bool = feeder?.returnTime.map { $0 > .now } ?? false
+            let isOwed: Bool = printer.returnTime.map { $0 > .now } ?? false
             guard let page = try lease(upTo: left) else { break }
             for sentence in page.body.missed { session.console.complain(sentence) }
             guard let first = page.body.messages.first else {
@@ -80,7 +75,7 @@ struct ConsumeLoop {
         session.console.endIfUnread()
         let hasCommand: Bool = !options.command.isEmpty
         let target: String = options.consumer.target(
-            limit: hasCommand ? 1 : min(count, feeder?.pace.limit ?? PagePace.largestPage),
+            limit: hasCommand ? 1 : min(count, printer.limit),
             wait: options.drain ? nil : Self.pollTimeout,
             margin: hasCommand ? CommandRun.margin : .zero
         )
@@ -91,19 +86,14 @@ struct ConsumeLoop {
     /// Shows and acknowledges messages; returns how many.
     private mutating func show(_ page: Page) throws(PingctlError) -> Int {
         let messages: [LeaseBody.Leased] = page.body.messages
-        guard var feeder else {
-            session.show(page.bytes, listing: "messages") {
-                table.rendered(messages.map(\.message), for: session.console)
-            }
-            try acknowledge(messages[...])
-            return messages.count
-        }
-        let text: [UInt8] =
+        var printer: PagePrinter = printer
+        defer { self.printer = printer }
+        let rows: String =
             session.format == .table
-            ? Array(table.rendered(messages.map(\.message), for: session.console).utf8)
-            : JSONElements.lines(of: "messages", in: page.bytes)
-        defer { self.feeder = feeder }
-        return try feeder.feed(text, count: messages.count) { range throws(PingctlError) in
+            ? table.rendered(messages.map(\.message), for: session.console) : ""
+        return try printer.show(page.bytes, listing: "messages", rows: rows, count: messages.count)
+        {
+            range throws(PingctlError) in
             try acknowledge(messages[range])
         }
     }

@@ -4,19 +4,12 @@ import GatewayAPI
 
 /// Posts a batch of `pingctl send --lines`, and asks again while the node only needs time.
 struct BatchPoster {
-    /// The node's last word on a batch.
-    struct Answer {
-        var result: Result<BatchResultBody, PingctlError>
-        /// Whether the node has stored it for an earlier request with the same idempotency key.
-        var isReplay: Bool = false
-    }
+    typealias Answer = BatchAnswer<BatchResultBody>
 
     /// Bytes that an idempotency key leaves for the number of a line and that of an attempt.
     static let keySuffixBytes: Int = 20
     /// Runs that may have found no recipient for a batch, before its result is final.
     private static let attemptLimit: Int = 999
-    /// How long a request may still take after SIGINT or SIGTERM.
-    private static let lastWait: Duration = .seconds(1)
 
     private let node: GatewayClient
     private let order: SendOrderText
@@ -73,21 +66,15 @@ struct BatchPoster {
                 complain("waiting with \(batch.name) until there is room: \(problem.detail)")
                 hasComplained = true
             }
-            Self.pause(.seconds(1), in: node.pool)
+            node.pool.pauseUnlessInterrupted(.seconds(1))
         }
         return nil
-    }
-
-    /// Waits, but not after SIGINT or SIGTERM.
-    static func pause(_ time: Duration, in pool: TransferPool) {
-        let end: ContinuousClock.Instant = .now + time
-        while .now < end, !Signals.haveInterrupted, (try? pool.turn(until: end)) != nil {}
     }
 
     private mutating func perform(_ request: TransferRequest) -> Answer? {
         var isReplay: Bool = false
         do throws(PingctlError) {
-            guard let reply = try reply(to: request) else {
+            guard let reply = try node.pool.performUnlessInterrupted(request) else {
                 isInDoubt = true
                 return nil
             }
@@ -112,18 +99,6 @@ struct BatchPoster {
         }
     }
 
-    private func reply(to request: TransferRequest) throws(PingctlError) -> HTTPReply? {
-        let transfer: Transfer = try node.pool.start(request)
-        defer { node.pool.cancel(transfer) }
-        var end: ContinuousClock.Instant?
-        while transfer.outcome == nil {
-            if Signals.haveInterrupted, end == nil { end = .now + Self.lastWait }
-            if let end, end <= .now { return nil }
-            try node.pool.turn(until: end)
-        }
-        return try transfer.outcome?.get()
-    }
-
     /// Whether a refusal will pass by itself.
     private func passes(_ problem: ProblemBody, after time: Duration) -> Bool {
         switch problem.code {
@@ -145,7 +120,7 @@ struct BatchPoster {
     }
 }
 
-extension BatchPoster.Answer {
+extension BatchAnswer<BatchResultBody> {
     /// Whether it is known that no member has got a line, so that the lines may be sent again.
     fileprivate var hasReachedNobody: Bool {
         switch result {

@@ -59,7 +59,7 @@ struct BatchReceipts {
                 guard let names, receipt.results.count > 1 else { return receipt.results }
                 return receipt.results.filter { names.contains($0.to) }
             }
-            BatchPoster.pause(pause, in: node.pool)
+            node.pool.pauseUnlessInterrupted(pause)
         }
     }
 

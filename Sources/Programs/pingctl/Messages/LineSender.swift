@@ -3,23 +3,54 @@
 import GatewayAPI
 import Glibc
 
-/// `pingctl send --lines`: sends each line of the input as a message, by POST /send/batch.
+/// The node's last word on a batch.
+struct BatchAnswer<Body> {
+    var result: Result<Body, PingctlError>
+    /// Whether the node has stored it for an earlier request with the same idempotency key.
+    var isReplay: Bool = false
+}
+
+/// Posts the batches of a `LineSender` as messages or as jobs, and adds up their results.
+protocol LineDestination {
+    associatedtype Body
+
+    /// What the lines become, in the plural.
+    var unit: String { get }
+    /// Whether the node may have the last batch, although it has not said so.
+    var isInDoubt: Bool { get }
+    /// The lines that the node has taken.
+    var count: Int { get }
+    var exitStatus: ExitStatus { get }
+    /// How to send only the rest of the input; `nil` if another run would send all again.
+    var resumption: String? { get }
+
+    /// Returns `nil` after SIGINT or SIGTERM.
+    mutating func post(_ batch: LineBatch, complain: (String) -> Void) -> BatchAnswer<Body>?
+    /// Counts the result of a batch; throws if the run cannot go on.
+    mutating func add(
+        _ answer: BatchAnswer<Body>,
+        of batch: LineBatch,
+        complain: (String) -> Void
+    ) throws(PingctlError)
+    func showTotals(in session: CommandContext)
+    /// Says what has become of the lines up to `last`, and of the batch named `doubtful`.
+    func outcome(through last: Int?, doubtful: String?) -> String?
+}
+
+/// `pingctl send --lines`: sends each line of the input as a message or a job.
 ///
 /// One batch is under way at a time. That keeps the order, and slows the input down to what the
 /// recipients take.
-struct LineSender {
+struct LineSender<Destination: LineDestination> {
     /// Lines of a batch.
-    private static let lineLimit: Int = 2_000
+    private static var lineLimit: Int { 2_000 }
     /// A batch ends with the line that brings it to this size.
-    private static let batchBytes: Int = 256 << 10
+    private static var batchBytes: Int { 256 << 10 }
 
-    private let node: GatewayClient
-    private let order: SendOrderText
-    private let hasKey: Bool
+    private let pool: TransferPool
     private let session: CommandContext
-    private var poster: BatchPoster
+    private var destination: Destination
     private var progress: ProgressBar
-    private var totals: LineTotals = LineTotals()
     /// Lines that were read, and for which the node has not answered.
     private var lines: [InputLines.Line] = []
     /// Lines of the next batch: halved after one that was too large, doubled after any other.
@@ -29,21 +60,20 @@ struct LineSender {
     /// The name of the batch that the node may have, although it has not said so.
     private var doubtful: String?
 
-    init(_ node: GatewayClient, _ order: SendOrderText, key: String?, _ session: CommandContext) {
-        (self.node, self.order, self.hasKey, self.session) = (node, order, key != nil, session)
-        poster = BatchPoster(node, order, key: key)
+    init(to destination: Destination, _ pool: TransferPool, _ session: CommandContext) {
+        (self.destination, self.pool, self.session) = (destination, pool, session)
         progress = ProgressBar("send", environment: session.environment)
     }
 
     /// Ends the process by SIGINT or SIGTERM if one comes, after it has said how far it came.
     mutating func send(_ input: InputLines) throws(PingctlError) -> ExitStatus {
-        node.pool.signals = Signals.watch([SIGINT, SIGTERM])
-        input.signals = node.pool.signals
+        pool.signals = Signals.watch([SIGINT, SIGTERM])
+        input.signals = pool.signals
         do throws(PingctlError) {
             while try fill(from: input) {
                 try sendBatch(from: input)
                 guard !input.isTerminal else { continue }
-                progress.show(count: totals.messages, "messages", stays: input.pauses)
+                progress.show(count: destination.count, destination.unit, stays: input.pauses)
             }
         } catch {
             let canGoOn: Bool = if case .otherLines = error { false } else { true }
@@ -55,8 +85,8 @@ struct LineSender {
             Signals.endAsInterrupted()
         }
         progress.clear()
-        totals.show(in: session)
-        return totals.exitStatus(waits: !order.isDurable || order.wait != nil)
+        destination.showTotals(in: session)
+        return destination.exitStatus
     }
 
     /// Reads lines until a batch is full or the input pauses; false at the end of the run.
@@ -92,81 +122,42 @@ struct LineSender {
                 answer = second
             }
         }
-        try add(result(in: answer, of: batch), isReplay: answer.isReplay, of: batch)
+        if case .failure(.problem(let problem)) = answer.result,
+            problem.code == "idempotency-key-reused"
+        {
+            throw .otherLines(from: batch.first)
+        }
+        try destination.add(answer, of: batch) { [session] in Self.complain($0, session, &progress)
+        }
+        (lastAnswered, doubtful) = (batch.last, nil)
         lines.removeFirst(batch.count)
         batchLines = min(2 * batchLines, Self.lineLimit)
     }
 
-    private mutating func post(_ batch: LineBatch) -> BatchPoster.Answer? {
-        var progress: ProgressBar = progress
-        let answer: BatchPoster.Answer? = poster.post(batch) { [session] sentence in
-            progress.clear()
-            session.console.complain(sentence)
-        }
-        (self.progress, doubtful) = (progress, poster.isInDoubt ? batch.name : nil)
+    private mutating func post(_ batch: LineBatch) -> BatchAnswer<Destination.Body>? {
+        let answer = destination.post(batch) { [session] in Self.complain($0, session, &progress) }
+        doubtful = destination.isInDoubt ? batch.name : nil
         return answer
-    }
-
-    /// Returns what has become of a batch; throws if the run cannot go on.
-    private mutating func result(
-        in answer: BatchPoster.Answer,
-        of batch: LineBatch
-    ) throws(PingctlError) -> BatchResultBody {
-        do throws(PingctlError) {
-            return try answer.result.get()
-        } catch {
-            guard case .problem(let problem) = error else { throw error }
-            if problem.code == "idempotency-key-reused" { throw .otherLines(from: batch.first) }
-            guard answer.isReplay else { throw .problem(batch.renumbered(problem)) }
-            // Nothing can change this result, so it must not keep the later lines back.
-            guard let results = problem.results, !results.isEmpty else {
-                complain(SendCommand.isReplay)
-                throw .problem(batch.renumbered(problem))
-            }
-            var body: BatchResultBody = BatchResultBody(id: problem.id, messages: batch.count)
-            (body.failed, body.results) = (results.count, results)
-            return body
-        }
-    }
-
-    private mutating func add(
-        _ stored: BatchResultBody,
-        isReplay: Bool,
-        of batch: LineBatch
-    ) throws(PingctlError) {
-        var body: BatchResultBody = stored
-        (lastAnswered, doubtful) = (batch.last, nil)
-        if isReplay { totals.replayed = (totals.replayed ?? 0) + batch.count }
-        if isReplay, order.wait != nil {
-            let receipts: BatchReceipts = try BatchReceipts(
-                of: stored,
-                lines: batch.count,
-                at: node,
-                within: order.timeout
-            )
-            body = receipts.body
-            if receipts.forgotten > 0 {
-                totals.forgotten = (totals.forgotten ?? 0) + receipts.forgotten
-            }
-        }
-        if let sentence = totals.add(body, of: batch) { complain(sentence) }
-        guard stored.copies == 0 else { return }
-        totals.unaddressed = (totals.unaddressed ?? 0) + batch.count
-        complain("\(batch.name): \(SendCommand.isAlone)")
     }
 
     /// Says how far the run has come, and how to go on.
     private mutating func reportStop(in input: InputLines, canGoOn: Bool) {
         progress.clear()
-        if lastAnswered != nil { totals.show(in: session) }
+        if lastAnswered != nil { destination.showTotals(in: session) }
         let place: String = lastAnswered.map { "after line \($0)" } ?? "at the beginning"
-        let doubt: String = doubtful.map { "; \($0) may have been sent" } ?? ""
-        let step: String =
-            canGoOn && hasKey && order.isDurable ? "; another run sends only the rest" : ""
-        complain("stopped \(place) of \(input.name)\(doubt)\(step)")
+        let parts: [String?] = [
+            "stopped \(place) of \(input.name)",
+            destination.outcome(through: lastAnswered, doubtful: doubtful),
+            canGoOn ? destination.resumption : nil,
+        ]
+        session.console.complain(parts.compactMap { $0 }.joined(separator: "; "))
     }
 
-    private mutating func complain(_ sentence: String) {
+    private static func complain(
+        _ sentence: String,
+        _ session: CommandContext,
+        _ progress: inout ProgressBar
+    ) {
         progress.clear()
         session.console.complain(sentence)
     }

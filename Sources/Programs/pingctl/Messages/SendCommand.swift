@@ -185,7 +185,8 @@ struct SendCommand: NodeCommand {
             topic: topic
         )
         if lines {
-            var sender = LineSender(node, order, key: idempotencyKey, session)
+            let destination = MessageLines(node, order, key: idempotencyKey)
+            var sender = LineSender(to: destination, node.pool, session)
             return try sender.send(InputLines(message.file ?? "-"))
         }
         let (target, upload) = order.request(carrying: try message.payload())
