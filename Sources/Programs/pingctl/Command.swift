@@ -132,14 +132,21 @@ enum DurationText {
 
     static func zeroOrMore(_ text: String) throws -> Duration { try read(text, least: .zero) }
 
-    private static func read(_ text: String, least: Duration) throws -> Duration {
+    /// The times of a job, which may be longer than any other.
+    static func upToAYear(_ text: String) throws -> Duration {
+        try read(text, least: .zero, most: .seconds(365 * 86_400))
+    }
+
+    private static func read(
+        _ text: String,
+        least: Duration,
+        most: Duration = .longestText
+    ) throws -> Duration {
         guard let duration = TypedDuration.read(text) else {
             throw ValidationError("write a duration like 500ms, 10s or 1h30m")
         }
-        guard (least...Duration.longestText).contains(duration) else {
-            throw ValidationError(
-                "use a duration from \(least.text) to \(Duration.longestText.text)"
-            )
+        guard (least...most).contains(duration) else {
+            throw ValidationError("use a duration from \(least.text) to \(most.text)")
         }
         return duration
     }
@@ -161,6 +168,7 @@ struct SizeArgument: ExpressibleByArgument {
 
 /// What a command that stays does when its connection breaks.
 struct FollowOptions: ParsableArguments {
+    /// `nil` if the command line does not say.
     @Option(
         help: ArgumentHelp(
             "How long to try again after the connection breaks; 0s means not at all. (default: 1m)",
@@ -168,10 +176,10 @@ struct FollowOptions: ParsableArguments {
         ),
         transform: DurationText.zeroOrMore
     )
-    var reconnect = Duration.seconds(60)
+    var reconnect: Duration?
 
     /// Tells of breaks on standard error; `node` is named where there are several.
     func reconnection(_ console: Console, of node: GatewayURL? = nil) -> Reconnection {
-        Reconnection(limit: reconnect, of: node, complain: console.complain)
+        Reconnection(limit: reconnect ?? .seconds(60), of: node, complain: console.complain)
     }
 }

@@ -50,6 +50,8 @@ enum PingctlError: Error, Equatable {
     case outdated(GatewayURL)
     /// The member that `--node` names has no such path yet.
     case outdatedMember(String)
+    /// The node is older than job queues; its name and version, if it tells them.
+    case noQueues(GatewayURL, name: String?, version: String?)
     /// An earlier run has sent something else from this line on, under the same idempotency key.
     case otherLines(from: Int)
     /// The file is not one in which `pingctl events` remembers its place.
@@ -90,7 +92,7 @@ extension PingctlError {
             .usage
         case .isHTTPPort, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
-        case .foreignAnswer, .outdated, .outdatedMember: .unreachable
+        case .foreignAnswer, .outdated, .outdatedMember, .noQueues: .unreachable
         case .transfer(let error, _): Self.exitStatus(of: error)
         case .problem(let problem): Self.exitStatus(of: problem)
         }
@@ -119,7 +121,10 @@ extension PingctlError {
             }
         case .foreignAnswer(let status, _): status >= 500
         case .problem(let problem):
-            ["idempotency-key-in-flight", "idempotency-key-interrupted"].contains(problem.code)
+            [
+                "idempotency-key-in-flight", "idempotency-key-interrupted", "holder-unavailable",
+                "copy-missing",
+            ].contains(problem.code)
                 || problem.status >= 500 && problem.status != 507 && !problem.retryable
         default: false
         }
@@ -219,6 +224,12 @@ extension PingctlError {
             "\(server) does not know this request; update its pingd, or check the URL (--url)"
         case .outdatedMember(let name):
             "\(name) does not know this request; update its pingd, or ask another member (--node)"
+        case .noQueues(let server, let name?, let version?):
+            "\(name) at \(server) runs pingd \(version), which has no job queues; upgrade that "
+                + "node to 0.5.0 or later, or ask another one (--url)"
+        case .noQueues(let server, _, _):
+            "the node at \(server) has no job queues; upgrade it to pingd 0.5.0 or later, or check "
+                + "the URL (--url)"
         case .otherLines(let line):
             "from line \(line) on, the input or the options differ from those of an earlier run "
                 + "with this --idempotency-key; restore them, or send what is new with another key"

@@ -106,7 +106,7 @@ struct PingctlCommand: ParsableCommand {
                 subcommands: [
                     SendCommand.self, ReceiptCommand.self, BroadcastCommand.self, EventCommand.self,
                     MessagesCommand.self, ConsumeCommand.self, ConsumersCommand.self,
-                    OutboxCommand.self,
+                    QueuesCommand.self, OutboxCommand.self,
                     RPCCommand.self, QueryCommand.self, ProxyCommand.self, BenchCommand.self,
                 ]
             ),
@@ -142,7 +142,8 @@ enum ArgumentOrder {
     ]
     /// Commands whose options belong behind the next word.
     private static let groups = [
-        "consumers", "context", "keys", "meta", "outbox", "query", "rpc", "services", "tls",
+        "consumers", "context", "keys", "meta", "outbox", "query", "queues", "rpc", "services",
+        "tls",
     ]
 
     /// The same arguments, with shared options that lead them moved behind the command's name.

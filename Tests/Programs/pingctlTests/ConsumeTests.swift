@@ -281,7 +281,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (["consume"], "missing expected argument '<name>'"),
+        (["consume"], "give the name of a consumer, or --queue NAME"),
         (["consume", ""], "a consumer's name must be 1 to 255 bytes without control characters"),
         (["consume", "a", "--count", "0"], "--count must be at least 1"),
         (["consume", "a", "--lease", "2h"], "--lease must be 1s to 1h"),

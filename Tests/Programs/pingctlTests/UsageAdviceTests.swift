@@ -117,6 +117,7 @@ import Testing
         .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
         .membersUnknown(node: "x"), .unusableCredentials("x; y"),
         .exhausted(errno: 24), .outdatedMember("x"), .otherLines(from: 1),
+        .noQueues(server, name: "x", version: "0.4.0"), .noQueues(server, name: nil, version: nil),
     ]
     private static let losses: [TransferError] = [
         .unknownHost, .connectionFailed(errno: 111), .connectionTimedOut, .proxyFailed("p"),

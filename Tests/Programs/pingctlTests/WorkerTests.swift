@@ -84,9 +84,9 @@ import Testing
         let run = try start("pingctl consume c --count 1 --lease 2s -- sleep 1000")
         #expect(try run.waitForExit() == 1 && begin.duration(to: .now) >= .seconds(2))
         let options = try ConsumerOptions.parse([
-            "c", "--lease", "2s", "--topic", "a&", "--topic", "b",
+            "--lease", "2s", "--topic", "a&", "--topic", "b",
         ])
-        let target = options.target(limit: 1, wait: nil, margin: CommandRun.margin)
+        let target = options.target(of: "c", limit: 1, wait: nil, margin: CommandRun.margin)
         #expect(target.contains("lease=2500ms") && target.hasSuffix("&topic=a%26&topic=b"))
     }
 }

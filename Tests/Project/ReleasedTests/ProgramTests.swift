@@ -17,6 +17,7 @@ import Testing
                 // may take some, and its arguments may become optional.
                 present.contains(line + ", repeatable")
                     || present.contains(line.replacing(" ARGUMENT...", with: " [ARGUMENT...]"))
+                    || present.contains(line.replacing(" ARGUMENT ", with: " [ARGUMENT] "))
                     || present.contains { $0.hasPrefix(line + " [") }
             },
             breaks: { line, released in

@@ -122,7 +122,7 @@ final class ServeLoop {
                 variables: variables,
                 input: Array(body),
                 outputLimitBytes: Self.replyLimitBytes,
-                lease: options.leasing.lease
+                timeLimit: options.leasing.lease
             )
             jobs.append(Job(call: call, run: run))
         } catch {

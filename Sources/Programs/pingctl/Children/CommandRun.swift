@@ -4,7 +4,7 @@ import GatewayAPI
 import Glibc
 import Terminal
 
-/// A command that deals with one message or call, within its lease.
+/// A command that deals with one message, call or job, within its time limit.
 struct CommandRun {
     /// How much longer than a command's time the node is asked to lease, for sending the result.
     static let margin: Duration = .milliseconds(500)
@@ -12,7 +12,8 @@ struct CommandRun {
     let child: ChildProcess
     private let name: String
     private let begin = ContinuousClock.now
-    private let lease: Duration
+    /// `nil`: the command may take any time.
+    private let timeLimit: Duration?
     private let outputLimitBytes: Int?
     private(set) var isLate = false
 
@@ -21,7 +22,7 @@ struct CommandRun {
         variables: [String: String],
         input: [UInt8],
         outputLimitBytes: Int?,
-        lease: Duration
+        timeLimit: Duration?
     ) throws(ChildProcess.SpawnError) {
         child = try ChildProcess(
             words,
@@ -30,14 +31,12 @@ struct CommandRun {
             outputLimitBytes: outputLimitBytes
         )
         name = words[0]
-        self.lease = lease
+        self.timeLimit = timeLimit
         self.outputLimitBytes = outputLimitBytes
     }
 
-    private var deadline: ContinuousClock.Instant { begin + lease }
-
-    /// When `advance` ends the command; `nil` once it has.
-    var nextDeadline: ContinuousClock.Instant? { isLate ? nil : deadline }
+    /// When `advance` ends the command; `nil` once it has, and without a time limit.
+    var nextDeadline: ContinuousClock.Instant? { isLate ? nil : timeLimit.map { begin + $0 } }
 
     /// How long the command has taken.
     var time: Duration { begin.duration(to: .now) }
@@ -47,7 +46,7 @@ struct CommandRun {
     /// - Returns: what it wrote to standard error.
     mutating func advance() -> [UInt8] {
         let said = child.advance()
-        if child.ending == nil, !isLate, deadline <= .now {
+        if child.ending == nil, let nextDeadline, nextDeadline <= .now {
             child.end()
             isLate = true
         }
@@ -87,7 +86,7 @@ struct CommandRun {
         if child.isOverflowing, let outputLimitBytes {
             return "\(name) answers with more than \(outputLimitBytes >> 20) MiB"
         }
-        if isLate { return "\(name) has not answered within \(lease.text)" }
+        if isLate, let timeLimit { return "\(name) has not answered within \(timeLimit.text)" }
         return ending.sentence(about: name)
     }
 

@@ -7,19 +7,24 @@ import GatewayAPI
 /// Commands that keep running use it.
 struct Reconnection {
     private static let shortestPause = Duration.milliseconds(50)
-    private static let longestPause = Duration.seconds(10)
 
-    /// How long to try before giving up; zero: not at all.
-    private let limit: Duration
+    /// The pauses between tries grow from the first to the last of these.
+    var pauses: ClosedRange<Duration> = .seconds(1)...Duration.seconds(10)
+    /// Whether to wait also for a node that was never connected, and after any error of the server.
+    var isPersistent: Bool = false
+    /// How long to try before giving up; zero: not at all; `nil`: without a limit.
+    private let limit: Duration?
     private let node: GatewayURL?
     private let complain: (String) -> Void
     private var wasConnected = false
     private var brokenAt: ContinuousClock.Instant?
     private var pause: Duration?
+    /// The problem that `complain` was given last.
+    private var reported: String?
 
     /// `complain` is given a sentence when the connection breaks, and when it is back; `node` is
     /// named in them where there are several.
-    init(limit: Duration, of node: GatewayURL? = nil, complain: @escaping (String) -> Void) {
+    init(limit: Duration?, of node: GatewayURL? = nil, complain: @escaping (String) -> Void) {
         self.limit = limit
         self.node = node
         self.complain = complain
@@ -39,22 +44,34 @@ struct Reconnection {
     /// fifth of it is random, so that many clients do not come back at once.
     ///
     /// - Throws: the error itself when trying again is no use, or when the limit is reached. A node
-    ///   that was never connected is not waited for.
+    ///   that was never connected is waited for only if `isPersistent`.
     mutating func fail(
         _ error: PingctlError,
         at now: ContinuousClock.Instant = .now,
         retry: Duration? = nil
     ) throws(PingctlError) -> ContinuousClock.Instant {
         let begin = brokenAt ?? now
-        guard wasConnected, error.mayPass, begin.duration(to: now) < limit else { throw error }
-        if brokenAt == nil {
-            complain("\(error.problem(at: node)); trying again for \(limit.text) (--reconnect)")
+        let end: ContinuousClock.Instant? = limit.map { begin + $0 }
+        guard passes(error), end.map({ now < $0 }) ?? true else { throw error }
+        let problem: String = error.problem(at: node)
+        // A node that was down may then lack its cluster, and a wait without an end must say so.
+        if brokenAt == nil || limit == nil && problem != reported {
+            let time: String = limit.map { " for \($0.text) (--reconnect)" } ?? ""
+            complain("\(problem); trying again\(time)")
+            reported = problem
         }
         brokenAt = begin
-        let wished = pause.map { $0 * 2 } ?? retry ?? .seconds(1)
-        let next = min(max(wished, Self.shortestPause), Self.longestPause)
+        let wished = pause.map { $0 * 2 } ?? retry ?? pauses.lowerBound
+        let next = min(max(wished, Self.shortestPause), pauses.upperBound)
         pause = next
-        return min(now + next * Double.random(in: 0.8...1), begin + limit)
+        let due: ContinuousClock.Instant = now + next * Double.random(in: 0.8...1)
+        return min(due, end ?? due)
+    }
+
+    private func passes(_ error: PingctlError) -> Bool {
+        guard isPersistent else { return wasConnected && error.mayPass }
+        guard case .problem(let problem) = error else { return error.mayPass }
+        return error.mayPass || problem.retryable || problem.status >= 500
     }
 }
 
@@ -87,18 +104,21 @@ struct Polling {
         if case .waiting(let until) = state { until } else { nil }
     }
 
+    /// When the request was sent that has no answer yet; `nil` between requests.
+    var askingSince: ContinuousClock.Instant? { if case .asking = state { askedAt } else { nil } }
+
     /// Sends the request if it is due, and returns the answer if it has come.
     ///
     /// Wait in the pool before the next call, at most until `nextDeadline`.
     mutating func advance<Answer>(
-        _ request: TransferRequest,
+        _ request: @autoclosure () -> TransferRequest,
         read: (HTTPReply) throws(PingctlError) -> Answer
     ) throws(PingctlError) -> Answer? {
         switch state {
         case .waiting(let until):
             guard until <= .now else { return nil }
             askedAt = .now
-            state = .asking(try client.pool.start(request))
+            state = .asking(try client.pool.start(request()))
         case .asking(let transfer):
             guard let outcome = transfer.outcome else { return nil }
             do throws(PingctlError) {

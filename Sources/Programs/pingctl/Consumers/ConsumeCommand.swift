@@ -3,43 +3,64 @@
 import ArgumentParser
 import GatewayAPI
 
-/// `pingctl consume`: GET /messages and POST /messages/ack under a consumer's name.
+/// `pingctl consume`: works on the jobs of a queue, or on the inbox under a consumer's name.
 struct ConsumeCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "consume",
-        abstract: "Takes each message of the inbox once per consumer, and acknowledges it.",
+        abstract: "Takes the jobs of a queue, or the messages of the inbox, and acknowledges them.",
         discussion: """
-            The node remembers how far each consumer has come, also after a restart. It needs \
-            pingd --data-dir. Every consumer gets every message; processes that use the same \
-            consumer name share them. A message that is not acknowledged within --lease is \
-            delivered again. After five attempts it becomes a dead letter, see pingctl consumers \
-            dead. Once the cause is mended, consumers retry gives those back to the workers, \
-            or --dead runs the command for them.
+            With a command after --, pingctl runs it once for each job or message, with the \
+            payload as standard input. Exit code 0 acknowledges it.
 
-            Without a command, a message is acknowledged when it has been shown. In a pipe, that \
-            is when the program behind it has read the line; a slow one gets few messages at a \
-            time, so that several share the work (not with -o json). Lines in that program's \
-            read buffer are lost if it dies; give it as a command if none may be lost.
+            Without a command, each is acknowledged when it has been shown. In a pipe, that is \
+            when the program behind it has read the line; a slow one gets few lines at a time \
+            (not with -o json). Lines in that program's read buffer are lost if it dies; give it \
+            as a command if none may be lost.
 
-            With a command after --, pingctl runs it once for each message, with the message as \
-            standard input. Exit code 0 acknowledges the message. A command that runs longer than \
-            --lease is killed. Its environment has PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
+            JOBS
+            With --queue, pingctl is a worker: each job goes to one of the queue's workers, at \
+            any node. pingctl extends the lease while the command runs, so --lease only says how \
+            soon the job of a dead worker runs again. A job that fails is tried again after a \
+            growing pause, see pingctl send --help. The environment has PINGCTL_QUEUE, \
+            PINGCTL_JOB_ID, PINGCTL_JOB_ATTEMPT and PINGCTL_JOB_ATTEMPTS. A worker waits for its \
+            node without a limit, unless it has --reconnect or --drain.
+
+            MESSAGES
+            With a name, pingctl reads the inbox of one node, which needs pingd --data-dir and \
+            remembers how far each consumer has come. Every consumer gets every message; \
+            processes with the same name share them. For work that any host may do, use --queue. \
+            A message that is not acknowledged within --lease is delivered again, and its \
+            command is killed. After five attempts it becomes a dead letter, see pingctl \
+            consumers dead. The environment has PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
             PINGCTL_MESSAGE_FROM (if the sender is known), PINGCTL_MESSAGE_TOPIC (if it has one), \
             PINGCTL_MESSAGE_VIA, PINGCTL_MESSAGE_ATTEMPT and PINGCTL_MESSAGE_RECEIVED_AT.
 
-            Ctrl-C or SIGTERM ends pingctl after the messages that it has taken; a second one ends \
-            it at once. The exit code is 2 if the command failed for some messages, and 1 if it \
-            failed for all.
+            STOPPING
+            Ctrl-C or SIGTERM ends pingctl after the running commands; a second one ends them \
+            too. The exit code is 2 if the command failed for some, and 1 if it failed for all. \
+            With --queue, that holds only with --drain or --count.
 
             EXAMPLES
+              pingctl consume --queue orders -- ./ship
+              pingctl consume --queue resize --parallel 4 --kill-after 10m -- ./resize
+              pingctl consume --queue orders --drain -o ndjson > orders.ndjson
               pingctl consume mailer --no-pings
               pingctl consume audit --drain -o ndjson >> audit.log
-              pingctl consume jobs --topic resize -o ndjson | ./worker
+              pingctl consume index --topic pages -o ndjson | ./index
               pingctl consume mailer --no-pings --lease 2m -- ./send-mail
               pingctl consume mailer --dead -- ./send-mail
-              pingctl consume jobs --no-pings --start next -- sh -c 'jq .job | xargs ./run'
+              pingctl consume cache --no-pings --start next -- sh -c 'jq .key | ./evict'
             """
     )
+
+    @Argument(
+        help: ArgumentHelp("Name of the consumer; not with --queue.", valueName: "name"),
+        completion: ConsumerNames.completion
+    )
+    var name: String?
+
+    @OptionGroup(title: "Taking jobs")
+    var worker: WorkerOptions
 
     @OptionGroup(title: "Taking messages")
     var consumer: ConsumerOptions
@@ -50,10 +71,10 @@ struct ConsumeCommand: TableCommand {
     )
     var command: [String] = []
 
-    @Option(help: ArgumentHelp("Stop after this many messages.", valueName: "number"))
+    @Option(help: ArgumentHelp("Stop after this many jobs or messages.", valueName: "number"))
     var count: Int?
 
-    @Flag(help: "Stop when the inbox has no more messages.")
+    @Flag(help: "Stop when no more job or message waits.")
     var drain = false
 
     @Flag(
@@ -79,8 +100,39 @@ struct ConsumeCommand: TableCommand {
 
     func validate() throws {
         guard count ?? 1 > 0 else { throw ValidationError("--count must be at least 1") }
+        guard let name else { return try validateWorker() }
+        guard worker.queue == nil else {
+            throw ValidationError(
+                "use either a consumer's name or --queue; a command must stand after --"
+            )
+        }
+        try consumer.check(name)
         guard !dead || !command.isEmpty else {
             throw ValidationError("--dead needs a command after --; consumers dead only shows them")
+        }
+    }
+
+    private func validateWorker() throws {
+        guard let queue = worker.queue else {
+            throw ValidationError("give the name of a consumer, or --queue NAME")
+        }
+        guard !dead else {
+            throw ValidationError("--dead does not fit --queue; use pingctl queues retry \(queue)")
+        }
+        let options: KeyValuePairs<String, Bool> = [
+            "--topic": !consumer.topic.isEmpty, "--start": consumer.start != .oldest,
+            "--no-pings": consumer.noPings,
+        ]
+        if let option = options.first(where: \.value) {
+            throw ValidationError(
+                "\(option.key) does not fit --queue, because a worker takes any job; leave it out"
+            )
+        }
+        guard Duration.seconds(1)...Duration.seconds(12 * 3_600) ~= consumer.lease else {
+            throw ValidationError("--lease must be 1s to 12h")
+        }
+        guard !command.isEmpty || worker.parallel == nil && worker.killAfter == nil else {
+            throw ValidationError("--parallel and --kill-after need a command after --")
         }
     }
 
@@ -90,26 +142,29 @@ struct ConsumeCommand: TableCommand {
         }
         let client = try connection.client(environment: session.environment)
         CommandRun.prepare(client.pool, session.console)
-        var loop: ConsumeLoop = ConsumeLoop(self, client, session)
+        if let queue = worker.queue {
+            let link: QueueLink = QueueLink(queue, self, client, session.console)
+            guard command.isEmpty else { return try JobWorker(link, self, session).run() }
+            var printer: JobPrinter = JobPrinter(link, self, session)
+            return try printer.run()
+        }
+        guard let name else { return .usage }
+        var loop: ConsumeLoop = ConsumeLoop(name, self, client, session)
         return try dead ? loop.runDeadLetters() : loop.run()
     }
 }
 
-/// Under what name messages are taken, and for how long.
+/// Which messages a consumer takes, and for how long.
 struct ConsumerOptions: ParsableArguments {
     enum Start: String, CaseIterable, ExpressibleByArgument {
         case oldest, next
     }
 
-    @Argument(
-        help: ArgumentHelp("Name of the consumer.", valueName: "name"),
-        completion: ConsumerNames.completion
-    )
-    var name: String
-
     @Option(
         help: ArgumentHelp(
-            "Time to process a message, 1s to 1h; then it is delivered again. (default: 30s)",
+            "Time to process a message, 1s to 1h; then it is delivered again. For a job of "
+                + "consume --queue: the time until a dead worker loses it, 1s to 12h. "
+                + "(default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -138,7 +193,8 @@ struct ConsumerOptions: ParsableArguments {
 
     private static let longestLease: Duration = .seconds(3_600)
 
-    func validate() throws {
+    /// Refuses what the node would refuse for a consumer of this name.
+    func check(_ name: String) throws {
         try ConsumerNames.check(name)
         guard lease >= .seconds(1), lease <= Self.longestLease else {
             throw ValidationError("--lease must be 1s to 1h")
@@ -148,7 +204,7 @@ struct ConsumerOptions: ParsableArguments {
     /// `GET /messages` under the name.
     ///
     /// - `margin`: is added to the lease, as far as the node allows.
-    func target(limit: Int, wait: Duration?, margin: Duration = .zero) -> String {
+    func target(of name: String, limit: Int, wait: Duration?, margin: Duration = .zero) -> String {
         var query: QueryText = QueryText([
             "consumer": name, "lease": min(lease + margin, Self.longestLease).text,
             "start": start.rawValue, "limit": "\(limit)", "wait": wait?.text,

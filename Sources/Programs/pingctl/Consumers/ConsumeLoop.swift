@@ -7,9 +7,10 @@ import GatewayAPI
 struct ConsumeLoop {
     private typealias Page = GatewayClient.DecodedReply<LeaseBody>
 
-    /// How long the node holds a request while no message comes.
-    private static let pollTimeout: Duration = .seconds(30)
+    /// How long the node holds a request while no message or job comes.
+    static let pollTimeout: Duration = .seconds(30)
 
+    private let name: String
     private let options: ConsumeCommand
     private let client: GatewayClient
     private let session: CommandContext
@@ -19,7 +20,13 @@ struct ConsumeLoop {
     private var finished: Int = 0
     private var failed: Int = 0
 
-    init(_ options: ConsumeCommand, _ client: GatewayClient, _ session: CommandContext) {
+    init(
+        _ name: String,
+        _ options: ConsumeCommand,
+        _ client: GatewayClient,
+        _ session: CommandContext
+    ) {
+        self.name = name
         (self.options, self.client, self.session) = (options, client, session)
         polling = Polling(client, options.staying.reconnection(session.console))
         table = MessageTable(session.console)
@@ -52,7 +59,7 @@ struct ConsumeLoop {
         var last: UInt64 = 0
         while finished + failed < options.count ?? .max, !Signals.haveInterrupted {
             let query: QueryText = QueryText([
-                "consumer": options.consumer.name, "after": "\(last)", "limit": "1",
+                "consumer": name, "after": "\(last)", "limit": "1",
             ])
             let page = try client.ask("/messages/dead" + query.text, for: DeadLettersBody.self)
             guard let letter = page.body.letters.first else { break }
@@ -63,18 +70,19 @@ struct ConsumeLoop {
             try client.delete("/messages/dead/\(last)")
         }
         if finished + failed == 0 {
-            session.console.complain("no such dead letter of \(options.consumer.name)")
+            session.console.complain("no such dead letter of \(name)")
         }
         return status
     }
 
-    private var status: ExitStatus { failed == 0 ? .done : finished == 0 ? .no : .partly }
+    private var status: ExitStatus { ExitStatus(finished: finished, failed: failed) }
 
     /// Returns `nil` after SIGINT or SIGTERM.
     private mutating func lease(upTo count: Int) throws(PingctlError) -> Page? {
         session.console.endIfUnread()
         let hasCommand: Bool = !options.command.isEmpty
         let target: String = options.consumer.target(
+            of: name,
             limit: hasCommand ? 1 : min(count, printer.limit),
             wait: options.drain ? nil : Self.pollTimeout,
             margin: hasCommand ? CommandRun.margin : .zero
@@ -100,7 +108,6 @@ struct ConsumeLoop {
 
     private mutating func acknowledge(_ messages: ArraySlice<LeaseBody.Leased>) throws(PingctlError)
     {
-        let name: String = options.consumer.name
         // Neither a signal nor the end of the reader stops this: the messages have been dealt with.
         client.pool.output = nil
         defer { client.pool.output = session.console }
@@ -134,7 +141,7 @@ struct ConsumeLoop {
             throw .foreignAnswer(status: 200, client.server)
         }
         var variables = session.environment
-        variables["PINGCTL_CONSUMER"] = options.consumer.name
+        variables["PINGCTL_CONSUMER"] = name
         variables["PINGCTL_MESSAGE_SEQ"] = "\(message.seq)"
         variables["PINGCTL_MESSAGE_FROM"] = message.from
         variables["PINGCTL_MESSAGE_TOPIC"] = message.topic
@@ -148,7 +155,7 @@ struct ConsumeLoop {
                 variables: variables,
                 input: Array(payload),
                 outputLimitBytes: nil,
-                lease: options.consumer.lease
+                timeLimit: options.consumer.lease
             )
         } catch {
             return CommandRun.sentence(of: error, options.command[0])
@@ -156,4 +163,9 @@ struct ConsumeLoop {
         try run.finish(in: client.pool, session.console)
         return run.failure.map { run.isLate ? $0 + "; give it a longer --lease" : $0 }
     }
+}
+
+extension ExitStatus {
+    /// The result of running a command for several messages or jobs.
+    init(finished: Int, failed: Int) { self = failed == 0 ? .done : finished == 0 ? .no : .partly }
 }

@@ -12,6 +12,9 @@ struct ConsumersCommand: ParsableCommand {
             pingctl consume takes and acknowledges messages by itself. consumers next and \
             consumers ack do it step by step, for scripts. The node needs pingd --data-dir.
 
+            A consumer reads the inbox of one node. For jobs that a worker on any host may do, \
+            see pingctl queues.
+
             EXAMPLES
               pingctl consumers
               pingctl consumers next mailer -o json

@@ -18,6 +18,12 @@ struct NextMessagesCommand: NodeCommand {
             """
     )
 
+    @Argument(
+        help: ArgumentHelp("Name of the consumer.", valueName: "name"),
+        completion: ConsumerNames.completion
+    )
+    var name: String
+
     @OptionGroup(title: "Taking messages")
     var consumer: ConsumerOptions
 
@@ -40,6 +46,7 @@ struct NextMessagesCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func validate() throws {
+        try consumer.check(name)
         guard 1...1_000 ~= limit else { throw ValidationError("--limit must be 1 to 1000") }
         guard wait ?? .zero <= .seconds(300) else {
             throw ValidationError("--wait must be at most 5m")
@@ -48,7 +55,7 @@ struct NextMessagesCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         node.pool.output = session.console
-        let target = consumer.target(limit: limit, wait: wait)
+        let target = consumer.target(of: name, limit: limit, wait: wait)
         let answer = try node.ask(target, for: LeaseBody.self, waiting: wait ?? .zero)
         let messages = answer.body.messages.map(\.message)
         session.show(answer.bytes, listing: "messages") {
@@ -60,7 +67,7 @@ struct NextMessagesCommand: NodeCommand {
         guard messages.isEmpty else { return .done }
         // The node reports missed messages at once, and does not wait for more.
         let time = missed.isEmpty ? wait.map { " within \($0.text)" } ?? "" : ""
-        session.console.complain("no message for \(consumer.name)\(time)")
+        session.console.complain("no message for \(name)\(time)")
         return .no
     }
 }

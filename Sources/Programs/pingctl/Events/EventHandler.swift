@@ -204,7 +204,7 @@ struct EventHandler {
                 variables: variables,
                 input: EventsCommand.line(event, of: nil),
                 outputLimitBytes: nil,
-                lease: options.killAfter ?? Self.usualLimit
+                timeLimit: options.killAfter ?? Self.usualLimit
             )
         } catch {
             return CommandRun.sentence(of: error, command[0])

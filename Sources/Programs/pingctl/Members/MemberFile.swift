@@ -130,7 +130,7 @@ struct MemberFile {
                 variables: session.environment,
                 input: Array((text ?? "").utf8),
                 outputLimitBytes: nil,
-                lease: Self.commandLimit
+                timeLimit: Self.commandLimit
             )
         } catch {
             session.console.complain(CommandRun.sentence(of: error, command[0]))

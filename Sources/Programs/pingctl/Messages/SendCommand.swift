@@ -12,7 +12,7 @@ struct SendCommand: NodeCommand {
 
     static let configuration = CommandConfiguration(
         name: "send",
-        abstract: "Sends a message to one, several or all other members.",
+        abstract: "Sends a message to other members, or adds a job to a queue.",
         discussion: """
             "sent" means that the system of the recipient accepted every byte. "delivered" means \
             that the recipient stored the message in its inbox; pingd nodes confirm that, other \
@@ -32,6 +32,11 @@ struct SendCommand: NodeCommand {
             batch, for pingctl receipt. With --durable and --idempotency-key, the same command \
             sends only the rest of an input that it did not finish, or that has grown.
 
+            With --queue, the message is a job that any worker of pingctl consume --queue may \
+            do. pingctl ends when two disks have it, and warns if only one has. After a failure \
+            it repeats the request under one idempotency key, for --timeout (here 30s). With \
+            --lines it stops at a batch that is refused, and says which lines were stored.
+
             EXAMPLES
               pingctl send --key ping --value 0
               pingctl send --to node2 --to node3 --text 'hello there'
@@ -45,6 +50,9 @@ struct SendCommand: NodeCommand {
               pingctl send --to node2 --text 'when you are back' --durable --ttl 72h
               tar c notes | pingctl send --to node2 --file -
               tail -f app.log | pingctl send --to node2 --lines
+              pingctl send --queue orders --json '{"order":17}'
+              pingctl send --queue mail --text remind --delay 2d --attempts 5
+              pingctl send --queue resize --lines --file list --idempotency-key list-7
             """
     )
 
@@ -105,10 +113,11 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --durable: how long to keep the message, 1s to 168h. (default: 24h)",
+            "With --durable: how long to keep the message, 1s to 168h. (default: 24h) With "
+                + "--queue: how long after its delay the job may start, 1s to 365d. (default: 7d)",
             valueName: "duration"
         ),
-        transform: DurationText.positive
+        transform: DurationText.upToAYear
     )
     var ttl: Duration?
 
@@ -125,6 +134,9 @@ struct SendCommand: NodeCommand {
 
     @OptionGroup(title: "Message (exactly one kind)")
     var message: MessageOptions
+
+    @OptionGroup(title: "Jobs")
+    var job: NewJobOptions
 
     @OptionGroup(title: "Output")
     var output: OutputOptions
@@ -148,6 +160,10 @@ struct SendCommand: NodeCommand {
                 )
             }
         }
+        guard ttl ?? .seconds(1) >= .seconds(1) else {
+            throw ValidationError("--ttl must be at least 1s")
+        }
+        guard job.queue == nil else { return try refuseOptionsOfMessages() }
         guard owner == nil || to.isEmpty else {
             throw ValidationError("use either --to or --owner, not both")
         }
@@ -169,7 +185,40 @@ struct SendCommand: NodeCommand {
         }
     }
 
+    private func refuseOptionsOfMessages() throws {
+        let (anyWorker, stored) = ("any worker may take a job", "a job is always stored on disk")
+        let options: [(name: String, isGiven: Bool, reason: String)] = [
+            ("--to", !to.isEmpty, anyWorker), ("--owner", owner != nil, anyWorker),
+            ("--near", near != nil, anyWorker), ("--service", candidates.service != nil, anyWorker),
+            ("--meta", !candidates.meta.isEmpty, anyWorker), ("--follow", follow, anyWorker),
+            ("--durable", durable, stored), ("--best-effort", bestEffort, stored),
+            ("--wait", wait != nil, "pingctl waits until the job is stored"),
+            ("--topic", topic != nil, "workers choose their jobs by the queue"),
+        ]
+        guard let option = options.first(where: \.isGiven) else { return }
+        throw ValidationError(
+            "\(option.name) does not fit --queue, because \(option.reason); leave it out"
+        )
+    }
+
+    private func add(
+        to queue: String,
+        _ node: GatewayClient,
+        _ session: CommandContext
+    ) throws(PingctlError) -> ExitStatus {
+        var poster = JobPoster(
+            node,
+            target: QueueNames.path(queue) + "/jobs" + job.query(ttl: ttl).text,
+            key: idempotencyKey,
+            timeout: connection.givenTimeout
+        )
+        guard lines else { return try poster.add(message.payload(), in: session) }
+        var sender = LineSender(to: JobLines(poster, queue: queue), node.pool, session)
+        return try sender.send(InputLines(message.file ?? "-"))
+    }
+
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        if let queue = job.queue { return try add(to: queue, node, session) }
         let order = SendOrderText(
             to: to,
             owner: owner,

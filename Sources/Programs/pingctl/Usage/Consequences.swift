@@ -15,7 +15,7 @@ struct ConsequenceOptions: ParsableArguments {
     @Flag(help: "Do not ask for confirmation.")
     var yes: Bool = false
 
-    @Flag(help: "Only say what would become of the messages.")
+    @Flag(help: "Only say what would become of the messages or jobs.")
     var dryRun: Bool = false
 
     /// Says the consequences, and returns the exit status if the command must not go on.
@@ -33,11 +33,14 @@ struct ConsequenceOptions: ParsableArguments {
             }
             return consequences.isKnown ? .done : .partly
         }
-        guard consequences.areHarmful, !yes, Self.isTyped, !console.confirm("Continue?") else {
-            return nil
-        }
+        guard asks(before: consequences), !console.confirm("Continue?") else { return nil }
         console.complain("nothing was changed")
         return .no
+    }
+
+    /// Whether `stop` asks a person.
+    func asks(before consequences: Consequences) -> Bool {
+        consequences.areHarmful && !yes && Self.isTyped
     }
 
     /// Whether a person has typed the command into a shell.

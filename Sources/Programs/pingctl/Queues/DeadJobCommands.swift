@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+import JSONText
+
+/// `pingctl queues dead`: GET /queues/{name}/dead.
+struct DeadJobsCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "dead",
+        abstract: "Shows dead letters: the jobs of a queue that are out of attempts or time.",
+        discussion: """
+            REASON says what has run out: attempts or ttl. A dead letter is kept until pingctl \
+            queues retry gives it back, or queues discard deletes it.
+
+            EXAMPLES
+              pingctl queues dead orders
+              pingctl queues dead orders --limit 10 -o ndjson
+            """
+    )
+
+    @Argument(
+        help: ArgumentHelp("Name of the queue.", valueName: "name"),
+        completion: QueueNames.completion
+    )
+    var name: String
+
+    @Option(help: ArgumentHelp("Only dead letters with a higher id.", valueName: "id"))
+    var after: String?
+
+    @Option(help: ArgumentHelp("Show at most this many. (default: all)", valueName: "number"))
+    var limit: Int?
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    /// The most that a node gives at once.
+    private static let pageLimit: Int = 1_000
+
+    func validate() throws {
+        try QueueNames.check(name)
+        guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
+    }
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        var table = Table(
+            header: ["ID", "REASON", "ATTEMPTS", "DIED", "BYTES", "PAYLOAD"],
+            for: session.console,
+            dispensable: [4, 2, 3],
+            tailColumns: 24
+        )
+        var (place, left, isFirst) = (after, limit ?? .max, true)
+        var notKnown: Set<String> = []
+        while left > 0 {
+            let query = QueryText(["after": place, "limit": "\(min(left, Self.pageLimit))"])
+            let target: String = QueueNames.path(name) + "/dead" + query.text
+            let answer = try node.askQueues(target, for: DeadJobsBody.self)
+            let jobs: [DeadJobsBody.Job] = answer.body.jobs
+            notKnown.formUnion(answer.body.notKnown)
+            if isFirst || !jobs.isEmpty {
+                session.show(answer.bytes, listing: "jobs") {
+                    guard !jobs.isEmpty || notKnown.isEmpty else { return "" }
+                    let rows: [[Table.Cell]] = jobs.map(Self.row)
+                    return isFirst ? table.rendered(rows) : table.continued(rows)
+                }
+            }
+            guard let last = jobs.last else { break }
+            left -= min(left, jobs.count)
+            (place, isFirst) = (last.id, false)
+        }
+        return QueuesCommand.report(notKnown: notKnown.sorted(), to: session.console)
+    }
+
+    private static func row(_ job: DeadJobsBody.Job) -> [Table.Cell] {
+        [
+            "\(job.id)", "\(job.reason)", "\(job.attempts)", Table.Cell(time: job.diedAt),
+            "\(job.bytes)", JobPrinter.summary(text: job.text, base64: job.base64),
+        ]
+    }
+}
+
+/// `pingctl queues retry`: POST /queues/{name}/retry.
+struct RetryJobsCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "retry",
+        abstract: "Gives dead letters back to the workers, with all their attempts and time.",
+        discussion: """
+            \(DeadJobChoice.help)
+
+            EXAMPLES
+              pingctl queues retry orders --all
+              pingctl queues retry orders 1f0c9a5e3b7d42a80000000001c4e1d2
+            """
+    )
+
+    @OptionGroup
+    var choice: DeadJobChoice
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.perform(.retry, node, session)
+    }
+}
+
+/// `pingctl queues discard`: POST /queues/{name}/discard.
+struct DiscardJobsCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "discard",
+        abstract: "Deletes dead letters of a queue, by their ids or all.",
+        discussion: """
+            \(DeadJobChoice.help)
+
+            If you have typed it with --all as a command of its own, it asks first. Run by a \
+            script or another program, it goes on.
+
+            EXAMPLES
+              pingctl queues discard orders 1f0c9a5e3b7d42a80000000001c4e1d2
+              pingctl queues discard orders --all --dry-run
+            """
+    )
+
+    @OptionGroup
+    var choice: DeadJobChoice
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.perform(.discard, node, session)
+    }
+}
+
+/// Which dead letters of a queue are retried or discarded.
+struct DeadJobChoice: ParsableArguments {
+    /// The last part of the route's path.
+    enum Action: String {
+        case retry, discard
+    }
+
+    static let help: String = """
+        With --all, pingctl first says on standard error how many they are. The exit code is 1 if \
+        there is no such dead letter. It is 2 if only some were found, or if a member that may \
+        have more cannot be asked.
+        """
+    /// The most ids that a node takes at once.
+    private static let idLimit: Int = 1_000
+    /// How long a node works on a request for all.
+    private static let workTime: Duration = .seconds(10)
+
+    @Argument(
+        help: ArgumentHelp("Name of the queue.", valueName: "name"),
+        completion: QueueNames.completion
+    )
+    var name: String
+
+    @Argument(help: ArgumentHelp("Ids of jobs, as queues dead shows them.", valueName: "id"))
+    var ids: [String] = []
+
+    @Flag(help: "All dead letters of the queue.")
+    var all: Bool = false
+
+    @OptionGroup
+    var consent: ConsequenceOptions
+
+    func validate() throws {
+        try QueueNames.check(name)
+        guard ids.isEmpty == all else {
+            throw ValidationError("give either ids of dead letters, or --all")
+        }
+        guard all || !consent.dryRun else {
+            throw ValidationError("--dry-run needs --all, not ids")
+        }
+    }
+
+    func perform(
+        _ action: Action,
+        _ node: GatewayClient,
+        _ session: CommandContext
+    ) throws(PingctlError) -> ExitStatus {
+        var status: ExitStatus = .done
+        if all {
+            let queue: QueueBody = try look(node)
+            status = QueuesCommand.report(notKnown: queue.notKnown ?? [], to: session.console)
+            guard queue.dead > 0 else {
+                let verb: String = status == .done ? "has no" : "has no known"
+                session.console.complain("the queue \(name) \(verb) dead letters")
+                return status == .done ? .no : status
+            }
+            if let stop = try confirm(action, of: queue.dead, node, session) {
+                return stop == .done ? status : stop
+            }
+        }
+        let result: DeadJobsResultBody = try finish(action, node)
+        var json: JSONWriter = JSONWriter()
+        result.write(to: &json)
+        let verb: String = action == .retry ? "retried" : "discarded"
+        session.show(json.bytes) { "\(verb) \(quantity(result.done, "dead letter"))\n" }
+        guard let first = result.unknown.first else { return status }
+        let more: String = result.unknown.count > 1 ? " (and \(result.unknown.count - 1) more)" : ""
+        session.console.complain(
+            "no dead letter has the id \(first)\(more); see pingctl queues dead \(name)"
+        )
+        return result.done > 0 ? .partly : .no
+    }
+
+    private func look(_ node: GatewayClient) throws(PingctlError) -> QueueBody {
+        try node.askQueues(QueueNames.path(name), for: QueueBody.self).body
+    }
+
+    /// Says what will be done, and returns the exit status if the command must not go on.
+    private func confirm(
+        _ action: Action,
+        of count: Int,
+        _ node: GatewayClient,
+        _ session: CommandContext
+    ) throws(PingctlError) -> ExitStatus? {
+        var count: Int = count
+        while true {
+            var before: Consequences = Consequences()
+            let letters: String = "\(quantity(count, "dead letter")) of \(name)"
+            switch action {
+            case .retry: before.note("this retries \(letters)")
+            case .discard: before.warn("this deletes \(letters)")
+            }
+            if let status = consent.stop(before: before, of: name, in: session) { return status }
+            guard consent.asks(before: before) else { return nil }
+            // The person has not agreed to delete jobs that have died since the question.
+            let present: Int = try look(node).dead
+            guard present > count else { return nil }
+            count = present
+        }
+    }
+
+    /// Sends as many requests as it takes; the result has their sum.
+    private func finish(
+        _ action: Action,
+        _ node: GatewayClient
+    ) throws(PingctlError) -> DeadJobsResultBody {
+        var sum = DeadJobsResultBody(queue: name, done: 0, unknown: [], left: 0, after: nil)
+        var rest: ArraySlice<String> = ids[...]
+        repeat {
+            let list: String = rest.prefix(Self.idLimit).map(Payload.quoted).joined(separator: ",")
+            rest = rest.dropFirst(Self.idLimit)
+            let place: String = sum.after.map { ",\"after\":" + Payload.quoted($0) } ?? ""
+            let body: String = all ? "{\"all\":true\(place)}" : "{\"ids\":[\(list)]}"
+            let result: DeadJobsResultBody = try node.askQueues(
+                QueueNames.path(name) + "/" + action.rawValue,
+                uploading: .json(Array(body.utf8)),
+                for: DeadJobsResultBody.self,
+                waiting: Self.workTime
+            ).body
+            // The counts are another program's, and must not trap.
+            sum.done &+= result.done
+            sum.unknown += result.unknown
+            (sum.left, sum.after) = (result.left, result.after)
+        } while all ? sum.after != nil : !rest.isEmpty
+        return sum
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import JSONText
+
+/// Makes jobs of the lines of `pingctl send --queue NAME --lines`.
+struct JobLines: LineDestination {
+    /// The output of the command.
+    private struct Totals: APIBody {
+        var queue: String
+        var jobs: Int = 0
+        /// Jobs that were confirmed with one copy.
+        var onOneDisk: Int = 0
+        /// Jobs that an earlier run has added under the same idempotency key.
+        var replayed: Int = 0
+    }
+
+    let unit: String = "jobs"
+    let exitStatus: ExitStatus = .done
+    private var poster: JobPoster
+    private var totals: Totals
+
+    init(_ poster: JobPoster, queue: String) {
+        self.poster = poster
+        totals = Totals(queue: queue)
+    }
+
+    var isInDoubt: Bool { poster.isInDoubt }
+    var count: Int { totals.jobs }
+    var resumption: String? {
+        count > 0 || isInDoubt ? "\(poster.repetition) adds only the rest" : nil
+    }
+
+    mutating func post(_ batch: LineBatch, complain: (String) -> Void) -> JobPoster.Answer? {
+        let upload = Upload(contentType: "application/x-ndjson", bytes: batch.body(to: []))
+        // The key names the first line, so a later run finds the batch wherever it cuts it.
+        return poster.post(upload, keySuffix: ".\(batch.first)", complain: complain)
+    }
+
+    mutating func add(
+        _ answer: JobPoster.Answer,
+        of batch: LineBatch,
+        complain: (String) -> Void
+    ) throws(PingctlError) {
+        if case .failure(.problem(var problem)) = answer.result {
+            // The node refuses a body that is too large without looking at its lines.
+            guard problem.status == 413, problem.line == nil, batch.count == 1 else {
+                throw .problem(batch.renumbered(problem))
+            }
+            problem.detail = "Line \(batch.first): \(problem.detail)"
+            throw .problem(problem)
+        }
+        let copies: Int = try answer.result.get().body.copies
+        totals.jobs += batch.count
+        if answer.isReplay { totals.replayed += batch.count }
+        guard copies < 2 else { return }
+        if totals.onOneDisk == 0 { complain(JobPoster.warning(about: batch.name)) }
+        totals.onOneDisk += batch.count
+    }
+
+    func showTotals(in session: CommandContext) {
+        var json: JSONWriter = JSONWriter()
+        totals.write(to: &json)
+        session.show(json.bytes) {
+            session.console.table(
+                ["QUEUE", "JOBS", "ON-ONE-DISK"],
+                [["\(totals.queue)", "\(totals.jobs)", "\(totals.onOneDisk)"]]
+            )
+        }
+        guard totals.replayed > 0 else { return }
+        session.console.complain(
+            "not added again: an earlier run with this --idempotency-key has added "
+                + "\(totals.replayed) of \(quantity(totals.jobs, "job"))"
+        )
+    }
+
+    func outcome(through last: Int?, doubtful: String?) -> String? {
+        let stored: String? = last.map {
+            $0 == 1 ? "line 1 is stored" : "lines 1 to \($0) are stored"
+        }
+        let parts: [String] = [stored, doubtful.map { "\($0) may be stored" }].compactMap { $0 }
+        return parts.isEmpty
+            ? "no line is stored" : parts.joined(separator: ", ") + ", and no later one"
+    }
+}

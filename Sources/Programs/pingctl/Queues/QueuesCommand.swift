@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import GatewayAPI
+
+/// `pingctl queues`: the job queues of the cluster.
+struct QueuesCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        name: "queues",
+        abstract: "Shows the job queues of the cluster, and the jobs that were given up.",
+        discussion: """
+            pingctl send --queue adds jobs, and pingctl consume --queue does them, through any \
+            node. A queue exists while it has jobs or workers. Two members with pingd --data-dir \
+            store it.
+
+            EXAMPLES
+              pingctl queues
+              pingctl queues orders
+              pingctl queues dead orders
+              pingctl queues retry orders --all
+              pingctl queues drain
+            """,
+        subcommands: [
+            ListQueuesCommand.self, DeadJobsCommand.self, RetryJobsCommand.self,
+            DiscardJobsCommand.self, DrainQueuesCommand.self, ResumeQueuesCommand.self,
+        ],
+        defaultSubcommand: ListQueuesCommand.self
+    )
+
+    /// Names the members whose jobs an answer lacks, and returns the exit status for that.
+    static func report(notKnown members: [String], to console: Console) -> ExitStatus {
+        guard !members.isEmpty else { return .done }
+        let state: String = members.count == 1 ? "is away or does" : "are away or do"
+        console.complain(
+            "there may be more jobs: \(members.joined(separator: ", ")) \(state) not answer; see "
+                + "pingctl status"
+        )
+        return .partly
+    }
+}
+
+/// `pingctl queues list`: GET /queues, or GET /queues/{name}.
+struct ListQueuesCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "list",
+        abstract: "Shows the jobs, workers and holders of all queues, or of one.",
+        discussion: """
+            WAITING counts the jobs that a worker could have now, and OLDEST is how long the \
+            first of them has waited. DELAYED includes the pauses after failures. DEAD counts the \
+            jobs that are out of attempts or time. HOLDERS store the queue; the first serves it.
+
+            Standard error says when jobs are on one disk only. It also names members that may \
+            have more jobs and cannot be asked; the exit code is then 2.
+
+            EXAMPLES
+              pingctl queues list
+              pingctl queues list orders -o json
+              pingctl queues list --columns name,waiting
+            """
+    )
+
+    @Argument(
+        help: ArgumentHelp("Name of a queue. (default: all)", valueName: "name"),
+        completion: QueueNames.completion
+    )
+    var name: String?
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func validate() throws { if let name { try QueueNames.check(name) } }
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let console: Console = session.console
+        let all: QueuesBody
+        if let name {
+            let answer = try node.askQueues(QueueNames.path(name), for: QueueBody.self)
+            all = QueuesBody(queues: [answer.body], notKnown: answer.body.notKnown ?? [])
+            session.show(answer.bytes) { Self.table(all, for: console) }
+        } else {
+            let answer = try node.askQueues("/queues", for: QueuesBody.self)
+            all = answer.body
+            session.show(answer.bytes, listing: "queues") { Self.table(all, for: console) }
+        }
+        for queue in all.queues where queue.onOneDisk > 0 {
+            console.complain(
+                "only one disk has \(quantity(queue.onOneDisk, "job")) of \(queue.name); see "
+                    + "pingctl status"
+            )
+        }
+        return QueuesCommand.report(notKnown: all.notKnown, to: console)
+    }
+
+    private static func table(_ all: QueuesBody, for console: Console) -> String {
+        // A header without rows would claim that there is no queue.
+        guard !all.queues.isEmpty || all.notKnown.isEmpty else { return "" }
+        return console.table(
+            ["NAME", "WAITING", "RUNNING", "DELAYED", "DEAD", "OLDEST", "WORKERS", "HOLDERS"],
+            dispensable: [3, 2],
+            all.queues.map(row)
+        )
+    }
+
+    private static func row(_ queue: QueueBody) -> [Table.Cell] {
+        // Without a space, so that every row has as many words as columns.
+        let oldest: String? = queue.oldestSeconds.map {
+            ElapsedTime.text(seconds: Double($0)).filter { $0 != " " }
+        }
+        let isUnserved: Bool = queue.workers == 0 && queue.waiting > 0
+        return [
+            "\(queue.name)", "\(queue.waiting)", "\(queue.running)", "\(queue.delayed)",
+            Table.Cell("\(queue.dead)", colour: queue.dead > 0 ? .red : nil),
+            Table.Cell(oldest ?? ""),
+            Table.Cell("\(queue.workers)", colour: isUnserved ? .yellow : nil),
+            Table.Cell(
+                queue.holders.joined(separator: ","),
+                colour: queue.onOneDisk > 0 ? .yellow : nil
+            ),
+        ]
+    }
+}
+
+/// `pingctl queues drain`: POST /jobs/drain.
+struct DrainQueuesCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "drain",
+        abstract: "Hands the jobs on this node's disk over to other members.",
+        discussion: """
+            Use it before you take a disk away. The node holds no queue until pingctl queues \
+            resume or its restart. Programs still add and take jobs through it.
+
+            --timeout is the time for handing over (here 30s). If jobs are left that no other \
+            member has, the exit code is 2.
+
+            EXAMPLES
+              pingctl queues drain
+              pingctl queues drain --timeout 1m --url http://127.0.0.1:8947
+            """
+    )
+
+    /// How long a node hands jobs over, unless `--timeout` says otherwise.
+    static let usualTimeout: Duration = .seconds(30)
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let timeout: Duration = connection.givenTimeout ?? Self.usualTimeout
+        let answer = try node.askQueues(
+            "/jobs/drain" + QueryText(["timeout": timeout.text]).text,
+            uploading: .nothing,
+            for: HoldingBody.self,
+            waiting: timeout
+        )
+        let (jobs, onlyHere) = (answer.body.jobs, answer.body.onlyHere)
+        session.show(answer.bytes) {
+            guard jobs > 0 else { return "drained; no job is left on this node's disk\n" }
+            let left: String = "this node's disk still has \(quantity(jobs, "job"))"
+            return onlyHere > 0 ? "\(left)\n" : "drained; \(left), each also at another member\n"
+        }
+        guard onlyHere > 0 else { return .done }
+        session.console.complain(
+            "no other member has \(quantity(onlyHere, "job")); keep this disk, and drain again "
+                + "when another member with --data-dir runs, or undo it with pingctl queues resume"
+        )
+        return .partly
+    }
+}
+
+/// `pingctl queues resume`: POST /jobs/resume.
+struct ResumeQueuesCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "resume",
+        abstract: "Lets the node hold queues again after a drain.",
+        discussion: """
+            The exit code is 1 if the node cannot hold queues, as without pingd --data-dir.
+
+            EXAMPLES
+              pingctl queues resume
+            """
+    )
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let answer = try node.askQueues("/jobs/resume", uploading: .nothing, for: HoldingBody.self)
+        session.show(answer.bytes) {
+            answer.body.holding
+                ? "resumed; this node's disk has \(quantity(answer.body.jobs, "job"))\n" : ""
+        }
+        guard !answer.body.holding else { return .done }
+        session.console.complain(
+            "this node cannot hold queues; it needs pingd --data-dir and lanes"
+        )
+        return .no
+    }
+}
