@@ -14,10 +14,12 @@ struct LeaveCommand: NodeCommand {
             this. In a script, pass --yes.
 
             Messages that wait for a reader, dead letters and the outbox stay on the node's disk, \
-            and no other member takes them over. pingctl first says how many they are.
+            and no other member takes them over. pingctl first says how many they are. The jobs \
+            of queues are handed over; pingctl says how many no other member could take.
 
-            --timeout is the time for telling the other members, at most 60s. If it is too short, \
-            the node stops anyway, and the exit code is 2.
+            --timeout is the time for handing jobs over and for telling the other members, at \
+            most 60s. Its default is 30s while the cluster has jobs. If the members cannot be \
+            told in time, the node stops anyway, and the exit code is 2.
 
             EXAMPLES
               pingctl leave
@@ -37,7 +39,9 @@ struct LeaveCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard consent.yes || consent.dryRun || session.console.canAsk else { throw .unconfirmed }
+        var hasQueues: Bool = false
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
+            hasQueues = $0.jobs != nil
             if let sentence = $0.sentence { $1.warn(sentence) }
         }
         if consent.dryRun {
@@ -48,12 +52,13 @@ struct LeaveCommand: NodeCommand {
             session.console.complain("nothing was changed")
             return .no
         }
-        let time = connection.timeout.text
+        let handOver: Duration? = hasQueues ? handOverTime(at: node) : nil
+        let time = (handOver ?? connection.timeout).text
         let answer = try node.ask(
             "/leave" + QueryText(["timeout": time]).text,
             uploading: .nothing,
             for: LeaveBody.self,
-            waiting: GatewayClient.grace
+            waiting: GatewayClient.grace + (handOver ?? .zero) * 2
         )
         session.show(answer.bytes) { "left\n" }
         // Workers and senders have gone on meanwhile.
@@ -68,6 +73,13 @@ struct LeaveCommand: NodeCommand {
             return .partly
         }
         return .done
+    }
+
+    /// The timeout of a leave that may have jobs to hand over; `nil` if the cluster has no queue.
+    private func handOverTime(at node: GatewayClient) -> Duration? {
+        let all: QueuesBody? = try? node.ask("/queues", for: QueuesBody.self).body
+        guard all?.queues.isEmpty != true else { return nil }
+        return connection.givenTimeout ?? DrainQueuesCommand.usualTimeout
     }
 
     private func isMeant(_ client: GatewayClient, _ console: Console) throws(PingctlError) -> Bool {
@@ -91,6 +103,7 @@ extension StrandedBody {
             (inbox, quantity(inbox) + " for its readers"),
             (deadLetters, quantity(deadLetters, "dead letter")),
             (outbox, quantity(outbox) + " for other members"),
+            (jobs ?? 0, quantity(jobs ?? 0, "job")),
         ].filter { $0.0 > 0 }.map(\.1)
         guard !parts.isEmpty else { return nil }
         return "only this node's disk has \(parts.joined(separator: ", ")); keep its data "
