@@ -70,6 +70,7 @@ struct CannedServer {
 
     private let server: ScriptedServer
     private let received = Watched<[String]>([])
+    private let sent = Watched(0)
 
     /// The value for `--url`.
     var url: String { server.url }
@@ -77,12 +78,15 @@ struct CannedServer {
     /// Whole requests, heads and bodies, in the order of their arrival.
     var requests: [String] { received.value }
 
+    /// How many answers were sent in full before their connection was closed.
+    var answers: Int { sent.value }
+
     /// How many connections were made.
     var connections: Int { server.connections }
 
     /// `answer` is told how many requests came before, and the request.
     init(unixPath: String? = nil, answer: @escaping @Sendable (Int, String) -> Answer) throws {
-        server = try ScriptedServer(unixPath: unixPath) { [received] client, _ in
+        server = try ScriptedServer(unixPath: unixPath) { [received, sent] client, _ in
             while true {
                 let request = try client.request()
                 let before = received.update { all in
@@ -91,7 +95,9 @@ struct CannedServer {
                 }
                 switch answer(before, request) {
                 case .kept(let bytes): try client.send(bytes)
-                case .bytes(let bytes): return try client.send(bytes)
+                case .bytes(let bytes):
+                    try client.send(bytes)
+                    return sent.update { $0 += 1 }
                 case .held(let bytes):
                     try client.send(bytes)
                     return try client.skipUntilClose()

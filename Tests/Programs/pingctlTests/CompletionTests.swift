@@ -41,7 +41,8 @@ import Testing
     @Test(.whenAsked, .enabled(if: TestRun.has("tmux", "bash")))
     func `bash completes members, commands and options`() throws {
         let scripts = try Scripts("bash")
-        let node = try NodeProcess("node-17")
+        let node = try NodeProcess("node-17", ["--data-dir", Temporary.path()])
+        try node.add(1, to: "orders")
         let script = """
             set -eu
             source '\(scripts.path("pingctl"))'
@@ -58,6 +59,7 @@ import Testing
             }
             complete_words pingctl ping --url \(node.url) no
             complete_words pingctl send --url \(node.url) --to ''
+            complete_words pingctl consume --url \(node.url) --queue o
             complete_words pingctl mem
             complete_words pingctl members --wa
             complete_words pingd --gossip-in
@@ -73,7 +75,8 @@ import Testing
         #expect(
             lines == [
                 "pingctl ping --url \(node.url) no: node-17",
-                "pingctl send --url \(node.url) --to : node-17", "pingctl mem: members",
+                "pingctl send --url \(node.url) --to : node-17",
+                "pingctl consume --url \(node.url) --queue o: orders", "pingctl mem: members",
                 "pingctl members --wa: --watch", "pingd --gossip-in: --gossip-interval",
             ]
         )

@@ -19,7 +19,8 @@ import Testing
         ["health", "--live"], ["send", "--to", "node2", "--text", "x", "--wait", "delivered"],
         ["consume", "a", "--drain"], ["consume", "a", "--drain", "--", "true"], ["consumers"],
         ["consumers", "next", "a"], ["consumers", "ack", "a", "1"], ["consumers", "forget", "a"],
-        ["consumers", "dead"], ["consumers", "discard", "1"],
+        ["consumers", "dead"], ["consumers", "discard", "1"], ["queues"], ["queues", "dead", "q"],
+        ["queues", "retry", "q", "--all"], ["consume", "--queue", "q", "--drain", "--", "true"],
     ]
 
     /// All of them in a full run; otherwise every fourth, from another one on in each test.
@@ -80,8 +81,11 @@ import Testing
 
     /// The commands that wait no longer than `--timeout`.
     static let promptCommands = commands.filter { command in
-        Set(["bench", "send", "join", "leave", "set", "unset", "--follow", "next", "serve"])
-            .isDisjoint(with: command.prefix { $0 != "--" }) || command[0] == "consumers"
+        Set([
+            "bench", "send", "join", "leave", "set", "unset", "--follow", "next", "serve", "queues",
+            "--queue",
+        ])
+        .isDisjoint(with: command.prefix { $0 != "--" }) || command[0] == "consumers"
     }
 
     @Test(arguments: promptCommands)

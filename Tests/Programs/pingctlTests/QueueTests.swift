@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Foundation
+import GatewayAPI
+import TestSupport
+import Testing
+
+@testable import pingctl
+
+/// `pingctl send --queue`, `pingctl queues`, and what becomes of jobs when a node goes.
+@Suite(.scoped) struct QueueTests {
+    @Test func `each kind of payload becomes a job, and one copy is a warning`() throws {
+        let node = try NodeProcess.holder("one")
+        for payload in ["--text a", "--json [1]", "--key k --value 7", "--file -"] {
+            let sent = try node.run("send --queue q \(payload)", input: "b\n")
+            #expect(sent.output.contains(#/ID +QUEUE +COPIES\n\w{32} +q +1\n/#))
+            #expect(sent.errors.contains("only one disk has the job"))
+        }
+        try node.run("send --queue q --text refused --min-copies 2", exitingWith: 75)
+        let later = "send --queue q --text later --delay 300d --ttl 365d --idempotency-key k"
+        let (first, second) = (try node.run(later), try node.run(later))
+        #expect(first.output == second.output && second.errors.contains("not sent again"))
+        let listed = try node.run("queues")
+        #expect(listed.output.contains(#/\nq +4 +0 +1 +0 +\w+ +0 +one\n/#), "\(listed)")
+        #expect(listed.errors.contains("only one disk has 5 jobs of q"))
+        let done = try node.run("consume --queue q --drain -- cat")
+        #expect(done.output == #"a[1]{"key":"k","value":7}b"# + "\n")
+    }
+
+    @Test func `a bad line is named with the lines that are stored, and a rerun adds the rest`()
+        throws
+    {
+        let node = try NodeProcess.holder("one", ["--http-max-body", "4096"])
+        let send = "send --queue q --lines --idempotency-key k"
+        let long = String(repeating: "x", count: 5_000)
+        let stopped = try node.run(send, input: "a\n\nb\n\(long)\nd\n", exitingWith: 64)
+        #expect(stopped.errors.contains("lines 1 to 3 are stored, and no later one"), "\(stopped)")
+        #expect(stopped.errors.contains("pingctl: Line 4: "))
+        let again = try node.run(send, input: "a\n\nb\nc\nd\n")
+        #expect(again.errors.contains("has added 2 of 4 jobs"), "\(again)")
+        let shown = try node.run("consume --queue q --drain -o ndjson").output
+        #expect(shown.matches(of: #/"text":"(\w)"/#).map(\.1) == ["a", "b", "c", "d"])
+        #expect(try node.queue().bytes == 0)
+    }
+
+    @Test func `a request whose answer is lost is repeated under the same key`() throws {
+        let server = try CannedServer { count in
+            switch count {
+            case 0: .bytes([])
+            case 1: .problem(503, "holder-unavailable", detail: "No answer.", retryable: true)
+            default: .json(#"{"queue":"q","ids":["17"],"copies":2}"#)
+            }
+        }
+        let send = ["send", "--queue", "q", "--text", "x", "-o", "name", "--timeout", "2m"]
+        for _ in 0..<2 {
+            #expect(try TestProgram("pingctl").run(send + ["--url", server.url]).output == "17\n")
+        }
+        let keys = server.requests.compactMap { $0.firstMatch(of: #/Idempotency-Key: (\w+)/#)?.1 }
+        try #require(keys.count == 4)
+        #expect(Set(keys[..<3]).count == 1 && keys[3] != keys[0])
+    }
+
+    @Test func `a holder that leaves strands no job`() throws {
+        let nodes = try NodeProcess.holders(3)
+        try nodes[0].add(40)
+        let holders = try nodes[0].queue().holders
+        let leaving = try #require(nodes.first { $0.name == holders.first })
+        let heir = try #require(nodes.first { !holders.contains($0.name) })
+        #expect(try leaving.run("leave --yes --timeout 60s").errors == "")
+        try leaving.program.waitForExit()
+        // Only the hand-over can have brought the jobs to the third member.
+        nodes.first { $0.name == holders.last }?.program.kill()
+        let done = try heir.run("consume --queue q --count 40 --parallel 4 -- awk 1").output
+        #expect(done.split(separator: "\n").compactMap { Int($0) }.sorted() == Array(1...40))
+    }
+
+    @Test func `a drain and a leave say how many jobs no other member has`() throws {
+        let node = try NodeProcess.holder("one")
+        try node.add(3)
+        let drained = try node.run("queues drain", exitingWith: 2)
+        #expect(drained.errors.contains("no other member has 3 jobs"))
+        #expect(try node.run("queues resume").output == "resumed; this node's disk has 3 jobs\n")
+        for leave in ["leave --dry-run", "leave --yes"] {
+            #expect(try node.run(leave).errors.contains("only this node's disk has 3 jobs"))
+        }
+    }
+
+    @Test func `dead letters are listed, retried and discarded`() throws {
+        let node = try NodeProcess.holder("one")
+        try node.add(4, with: "--attempts 1")
+        try node.run("consume --queue q --drain -- false", exitingWith: 1)
+        let ids = try node.run("queues dead q -o name").output.split(separator: "\n")
+        try #require(ids.count == 4)
+        #expect(try node.run("queues retry q \(ids[0])").output == "retried 1 dead letter\n")
+        let some = try node.run("queues discard q \(ids[0]) \(ids[1])", exitingWith: 2)
+        #expect(some.output == "discarded 1 dead letter\n" && some.errors.contains(ids[0]))
+        let dry = try node.run("queues discard q --all --dry-run")
+        #expect(dry.errors == "pingctl: this deletes 2 dead letters of q\n")
+        #expect(try node.run("queues retry q --all").output == "retried 2 dead letters\n")
+        try node.run("queues discard q --all", exitingWith: 1)
+        #expect(try node.queue().waiting == 3)
+    }
+
+    @Test func `no queue is not shown as a fact while a member is not known`() throws {
+        let server = try CannedServer(.json(#"{"queues":[],"notKnown":["back1"]}"#))
+        let outcome = try TestProgram("pingctl").run(["queues", "--url", server.url])
+        #expect(outcome.status == 2 && outcome.output == "")
+        #expect(outcome.errors.contains("there may be more jobs: back1 is away"))
+    }
+
+    @Test(arguments: ["queues", "send --queue q --text x", "consume --queue q -- true"])
+    func `a node without queues is named for the upgrade`(command: String) throws {
+        let server = try CannedServer { _, request in
+            request.hasPrefix("GET /self")
+                ? .json(Samples.node("old")) : .problem(404, "not-found", detail: "No such path.")
+        }
+        let words = ["--url", server.url] + command.split(separator: " ").map(String.init)
+        let outcome = try TestProgram("pingctl").run(words)
+        #expect(outcome.status == 69)
+        #expect(outcome.errors.contains("old at \(server.url) runs pingd 0.1.0, which has no job"))
+    }
+
+    @Test(arguments: [
+        ("send --queue q --text x --to a", "--to does not fit --queue"),
+        ("send --queue q --text x --durable", "--durable does not fit --queue"),
+        ("send --text x --delay 1s", "--delay works only for jobs"),
+        ("send --queue a/b --text x", "a queue's name must be"),
+        ("consume --queue q --topic t", "--topic does not fit --queue"),
+        ("consume --queue q --parallel 2", "need a command"),
+        ("consume c --parallel 2 -- true", "work only for jobs"),
+        ("consume c --queue q", "either a consumer's name or --queue"),
+        ("consume -- true", "give the name of a consumer, or --queue"),
+        ("queues discard q", "either ids of dead letters, or --all"),
+        ("queues discard q 17 --dry-run", "--dry-run needs --all"),
+    ])
+    func `an option that does not fit is refused`(line: String, reason: String) throws {
+        let error = try #require(throws: (any Error).self) {
+            try PingctlCommand.read(line.split(separator: " ").map(String.init))
+        }
+        #expect(PingctlCommand.message(for: error).contains(reason))
+    }
+}
+
+extension NodeProcess {
+    /// A node with a disk.
+    static func holder(_ name: String, _ more: [String] = []) throws -> NodeProcess {
+        try NodeProcess(name, ["--data-dir", Temporary.path()] + more)
+    }
+
+    /// Such nodes that know each other.
+    static func holders(_ count: Int) throws -> [NodeProcess] {
+        let first = try holder("node1")
+        let nodes =
+            try [first] + (2...count).map { try holder("node\($0)", ["--join", first.address]) }
+        for node in nodes { try node.wait(forMembers: count) }
+        return nodes
+    }
+
+    /// Runs pingctl with the words of a line, and expects its exit code.
+    @discardableResult
+    func run(_ line: String, input: String = "", exitingWith status: Int32 = 0) throws
+        -> TestProgram.Outcome
+    {
+        let outcome = try TestProgram("pingctl").run(
+            ["--url", url] + line.split(separator: " ").map(String.init),
+            environment: ["PATH": "/usr/bin:/bin"],
+            input: input
+        )
+        #expect(outcome.status == status, "\(line): \(outcome.errors)")
+        return outcome
+    }
+
+    /// Adds jobs whose payloads count from 1.
+    func add(_ count: Int, to queue: String = "q", with options: String = "") throws {
+        let lines = (1...count).map { "\($0)\n" }.joined()
+        try run("send --queue \(queue) --lines \(options)", input: lines)
+    }
+
+    func queue(_ name: String = "q") throws -> QueueBody {
+        try ask("GET /queues/\(name)").decoded(QueueBody.self)
+    }
+}
