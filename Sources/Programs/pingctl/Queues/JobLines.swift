@@ -79,7 +79,9 @@ struct JobLines: LineDestination {
             $0 == 1 ? "line 1 is stored" : "lines 1 to \($0) are stored"
         }
         let parts: [String] = [stored, doubtful.map { "\($0) may be stored" }].compactMap { $0 }
-        return parts.isEmpty
-            ? "no line is stored" : parts.joined(separator: ", ") + ", and no later one"
+        guard !parts.isEmpty else { return "this run has stored no line" }
+        // An earlier run with the same key may have come further.
+        return parts.joined(separator: ", ")
+            + (poster.isKeyGiven ? ", and this run has added no later one" : ", and no later one")
     }
 }

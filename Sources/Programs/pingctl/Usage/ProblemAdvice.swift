@@ -91,7 +91,7 @@ enum ProblemAdvice {
     /// Members of a request, and the options that set them.
     private static let options = [
         ("reliable: false", "--best-effort"), ("durable: true", "--durable"),
-        ("wait: delivered", "--wait delivered"),
+        ("wait: delivered", "--wait delivered"), ("minCopies", "--min-copies"),
     ]
 
     /// The node's sentence, with what to do in brackets.
