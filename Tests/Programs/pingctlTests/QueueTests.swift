@@ -3,6 +3,7 @@
 import ArgumentParser
 import Foundation
 import GatewayAPI
+import JSONText
 import TestSupport
 import Testing
 
@@ -102,9 +103,19 @@ import Testing
         #expect(try node.queue().waiting == 3)
     }
 
-    @Test func `no queue is not shown as a fact while a member is not known`() throws {
-        let server = try CannedServer(.json(#"{"queues":[],"notKnown":["back1"]}"#))
-        let outcome = try TestProgram("pingctl").run(["queues", "--url", server.url])
+    @Test(arguments: ["queues", "consume --queue q --drain", "consume --queue q --drain -- true"])
+    func `a member that is not known is not taken to have no jobs`(command: String) throws {
+        var queue = QueueBody(name: "q")
+        queue.notKnown = ["back1"]
+        var json = JSONWriter()
+        queue.write(to: &json)
+        let server = try CannedServer { [json = json.bytes] _, request in
+            request.hasPrefix("GET /queues/q ")
+                ? .json(String(decoding: json, as: UTF8.self))
+                : .json(#"{"queue":"q","jobs":[],"queues":[],"notKnown":["back1"]}"#)
+        }
+        let words = ["--url", server.url] + command.split(separator: " ").map(String.init)
+        let outcome = try TestProgram("pingctl").run(words)
         #expect(outcome.status == 2 && outcome.output == "")
         #expect(outcome.errors.contains("there may be more jobs: back1 is away"))
     }

@@ -35,7 +35,7 @@ struct JobPrinter {
     mutating func run() throws(PingctlError) -> ExitStatus {
         while left > 0, let page = try nextPage() {
             let jobs: [LeasedJobsBody.Job] = page.body.jobs
-            if jobs.isEmpty, link.isDraining { break }
+            if jobs.isEmpty, link.isDraining { return link.endDrain(with: .done) }
             // A job that is given back at its last attempt would become a dead letter.
             let isLate: Bool = source.isStopped && jobs.allSatisfy { $0.attempt < $0.attempts }
             let done: Int = jobs.isEmpty || isLate ? 0 : try show(page)

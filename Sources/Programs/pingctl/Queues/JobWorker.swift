@@ -102,7 +102,10 @@ final class JobWorker {
         }
         if let error = failure ?? leases.failure { throw error }
         // Failed attempts are normal in a service, whose stop must not look like a crash.
-        return options.isFinite ? ExitStatus(finished: finished, failed: failed) : .done
+        guard options.isFinite else { return .done }
+        let status: ExitStatus = ExitStatus(finished: finished, failed: failed)
+        pool.pipes = ([], [])
+        return reportedAtEmpty == reported ? link.endDrain(with: status) : status
     }
 
     private var ended: Int { finished + failed }

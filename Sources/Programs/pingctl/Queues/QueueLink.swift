@@ -54,6 +54,15 @@ struct QueueLink {
         }
     }
 
+    /// Ends a drain that has found no more jobs; members that are not known may still have some.
+    func endDrain(with status: ExitStatus) -> ExitStatus {
+        let found: QueueBody? = try? client.askQueues(QueueNames.path(queue), for: QueueBody.self)
+            .body
+        let isKnown: Bool =
+            QueuesCommand.report(notKnown: found?.notKnown ?? [], to: console) == .done
+        return isKnown || status != .done ? status : .partly
+    }
+
     private func polling(
         limit: Duration?,
         pause: Duration,
@@ -67,16 +76,21 @@ struct QueueLink {
 }
 
 /// Leases jobs, with one request at a time.
+///
+/// A request waits for jobs only after one that has found none. So a stop can give a waiting
+/// request up, and read the answer of any other, whose jobs would otherwise wait out their lease.
 struct JobSource {
     typealias Page = GatewayClient.DecodedReply<LeasedJobsBody>
 
-    /// A request of this age is taken to wait for a job, so that no job is on its way.
-    private static let answerTime: Duration = .seconds(1)
+    /// How long a node waits for a holder.
+    private static let answerTime: Duration = .seconds(10)
     /// How long a stop reads an answer that has arrived already.
     private static let readTime: Duration = .milliseconds(20)
 
     private let link: QueueLink
     private var polling: Polling
+    /// Whether the present or the next request waits for jobs.
+    private var isIdle: Bool = false
     /// When the last request is given up; `nil` before `stop`.
     private var end: ContinuousClock.Instant?
 
@@ -94,23 +108,24 @@ struct JobSource {
     }
 
     /// Sends no further request.
-    ///
-    /// The present request gets a moment: the jobs of a lost answer would wait out their lease.
     mutating func stop() {
         guard !isStopped else { return }
-        end = max(.now + Self.readTime, (polling.askingSince ?? .now) + Self.answerTime)
+        end = .now + (isIdle ? Self.readTime : Self.answerTime)
     }
 
     /// Asks for up to `room` jobs if a request is due, and returns the answer if it has come.
     mutating func advance(room: Int) throws(PingctlError) -> Page? {
         guard isAsking || room > 0 && !isStopped else { return nil }
-        let link: QueueLink = link
+        let (link, wait) = (link, isIdle ? ConsumeLoop.pollTimeout : .zero)
         do throws(PingctlError) {
-            let page: Page? = try polling.advance(Self.request(link, limit: room)) {
+            let page: Page? = try polling.advance(Self.request(link, room, wait)) {
                 reply throws(PingctlError) in
                 try link.client.answer(to: reply, for: LeasedJobsBody.self)
             }
-            if page?.body.jobs.isEmpty == true, !link.isDraining { polling.slowDown() }
+            if let isEmpty = page?.body.jobs.isEmpty {
+                if isEmpty, isIdle { polling.slowDown() }
+                isIdle = isEmpty && !link.isDraining
+            }
             if let end, end <= .now { polling.cancel() }
             return page
         } catch {
@@ -119,8 +134,9 @@ struct JobSource {
         }
     }
 
-    private static func request(_ link: QueueLink, limit: Int) -> TransferRequest {
-        let wait: Duration = link.isDraining ? .zero : ConsumeLoop.pollTimeout
+    private static func request(_ link: QueueLink, _ limit: Int, _ wait: Duration)
+        -> TransferRequest
+    {
         let query: QueryText = QueryText([
             "limit": "\(limit)", "wait": wait.text, "lease": link.lease.text, "worker": link.worker,
         ])
