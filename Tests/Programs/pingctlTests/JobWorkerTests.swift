@@ -118,14 +118,12 @@ import Testing
         try eventually("the job's return") { try node.queue().waiting == 1 }
     }
 
-    @Test(arguments: [1, 2])
-    func `a job that comes with the signal is given back, unless it would die`(attempt: Int) throws
-    {
+    @Test func `a job that comes with the signal is given back`() throws {
         let isStopped = Watched(false)
         let server = try CannedServer { count in
             guard count == 0 else { return .json(#"{"done":1,"expired":[]}"#) }
             _ = isStopped.wait { $0 ? true : nil }
-            return .json(Self.lease(attempt: attempt))
+            return .json(Self.lease(attempt: 2))
         }
         let busy = try worker(at: server.url, "", "awk 1")
         try eventually("the lease") { server.requests.count == 1 }
@@ -135,9 +133,8 @@ import Testing
         busy.send(signal: SIGTERM)
         busy.send(signal: SIGCONT)
         #expect(try busy.waitForExit() == 0)
-        #expect(busy.output.waitForEnd() == (attempt == 1 ? "" : "x\n"))
-        let route = attempt == 1 ? "release?delay=0s" : "ack"
-        #expect(server.requests.last?.hasPrefix("POST /queues/q/\(route) ") == true)
+        #expect(busy.output.waitForEnd() == "")
+        #expect(server.requests.last?.hasPrefix("POST /queues/q/release?begun=false ") == true)
     }
 
     @Test func `a worker waits for its node, and acknowledges across a restart`() throws {

@@ -16,7 +16,7 @@ final class JobLeases {
         case extend, acknowledge
         /// The attempt has failed, and the job pauses by its back-off.
         case release
-        /// The job is free for another worker at once.
+        /// The job is free for another worker at once, and no attempt is counted.
         case giveBack
 
         fileprivate var activity: String {
@@ -152,7 +152,7 @@ final class JobLeases {
             case .extend: ("extend", QueryText(["lease": link.lease.text, "worker": link.worker]))
             case .acknowledge: ("ack", QueryText())
             case .release: ("release", QueryText())
-            case .giveBack: ("release", QueryText(["delay": "0s"]))
+            case .giveBack: ("release", QueryText(["begun": "false"]))
             }
         let body: String = "{\"tokens\":[\(tokens.map(Payload.quoted).joined(separator: ","))]}"
         return link.request(route, query, uploading: .json(Array(body.utf8)))

@@ -36,9 +36,7 @@ struct JobPrinter {
         while left > 0, let page = try nextPage() {
             let jobs: [LeasedJobsBody.Job] = page.body.jobs
             if jobs.isEmpty, link.isDraining { return link.endDrain(with: .done) }
-            // A job that is given back at its last attempt would become a dead letter.
-            let isLate: Bool = source.isStopped && jobs.allSatisfy { $0.attempt < $0.attempts }
-            let done: Int = jobs.isEmpty || isLate ? 0 : try show(page)
+            let done: Int = jobs.isEmpty || source.isStopped ? 0 : try show(page)
             left -= min(left, done)
             try Self.end(jobs[done...], with: .giveBack, in: leases)
         }

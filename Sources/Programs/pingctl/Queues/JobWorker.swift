@@ -156,8 +156,7 @@ final class JobWorker {
 
     private func take(_ job: Job) {
         leases.hold(job)
-        // Giving a job back costs an attempt, so the last one would make it a dead letter.
-        if source.isStopped, job.attempt < job.attempts { return leases.end(job, with: .giveBack) }
+        if source.isStopped { return leases.end(job, with: .giveBack) }
         guard let payload = Data(base64Encoded: job.base64) else {
             return end(job, failure: "its payload is not base64")
         }
