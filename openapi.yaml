@@ -1620,8 +1620,8 @@ paths:
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '413':
           description: >-
-            `payload-too-large`: a payload has more than 1 MiB. `batch-too-large` or
-            `body-too-large`: the request is beyond its limits. Nothing was stored.
+            `payload-too-large`: a payload has more than 1 MiB, or the request has too many jobs or
+            bytes. `body-too-large`, as for every request. Nothing was stored.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1667,7 +1667,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 1000, default: 1 }
         - name: wait
           in: query
-          description: How long to wait for a job. The default is `30s`.
+          description: How long to wait for a job, up to `10m`. The default is `30s`.
           schema: { $ref: '#/components/schemas/Duration' }
         - $ref: '#/components/parameters/JobLease'
         - $ref: '#/components/parameters/JobWorker'
@@ -1912,6 +1912,7 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/NoJournal' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
@@ -1933,6 +1934,7 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/NoJournal' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
@@ -4352,7 +4354,7 @@ components:
       description: >-
         `no-holder`: no live member holds queues; nothing was done. `holder-unavailable`: no holder
         answered within 10 s; the request may have been carried out. `members-not-known`: the node
-        has not found its cluster yet.
+        has not found its cluster yet. `node-stopped`: it is stopping, and hands out no more jobs.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5970,10 +5972,9 @@ components:
       properties:
         tokens:
           type: array
-          minItems: 1
           maxItems: 1000
           items: { type: string }
-          description: Tokens that leases of this queue have returned.
+          description: Tokens that leases of this queue have returned. A single one needs no list.
     JobTokensResult:
       type: object
       required: [done, expired]
@@ -6018,9 +6019,9 @@ components:
       properties:
         ids:
           type: array
-          minItems: 1
           maxItems: 1000
           items: { $ref: '#/components/schemas/JobId' }
+          description: Ids of this queue's jobs. A single one needs no list.
         all:
           type: boolean
           description: >-

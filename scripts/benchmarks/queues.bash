@@ -62,7 +62,7 @@ measure_queue-crash() {
     run_queue_cluster "$1" 3
     # The shell would report the server that is killed.
     {
-        ask_goqueues "$1" -mode crash 2>&"$errors"
+        (ask_goqueues "$1" -mode crash 2>&"$errors")
         end_all_nodes
     } {errors}>&2 2> /dev/null
     exec {errors}>&-

@@ -229,7 +229,7 @@ def before_call(context, case, kwargs):
 
 
 def keep_rules_of_queues(case):
-    """Durations have ranges, a job has one payload, and only a node can make a token."""
+    """Durations have ranges, a job has one payload, and only a node can make an id or a token."""
     body = case.body if isinstance(case.body, dict) else {}
     for fields in case.query or {}, body:
         for name in JOB_TIMES.keys() & fields.keys():
@@ -240,10 +240,12 @@ def keep_rules_of_queues(case):
     action = case.path.rpartition("/")[2]
     if action == "jobs" and case.media_type == "application/json":
         keep_one_payload(body)
-    if action in ("retry", "discard"):
-        case.body = {"ids": body["ids"]} if "ids" in body else {**body, "all": True}
+    queue = f"/queues/{case.path_parameters['name']}"
+    if "ids" in body:
+        case.body = {"ids": post(f"{queue}/jobs", {"text": "not dead"})["ids"]}
+    elif action in ("retry", "discard"):
+        case.body = {**body, "all": True}
     if "tokens" in body:
-        queue = f"/queues/{case.path_parameters['name']}"
         post(f"{queue}/jobs", {"text": "work"})
         case.body = {"tokens": [post(f"{queue}/lease?wait=5s")["jobs"][0]["token"]]}
 
