@@ -1667,7 +1667,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 1000, default: 1 }
         - name: wait
           in: query
-          description: How long to wait for a job, up to `10m`. The default is `30s`.
+          description: How long to wait for a job, up to `5m`. The default is `30s`.
           schema: { $ref: '#/components/schemas/Duration' }
         - $ref: '#/components/parameters/JobLease'
         - $ref: '#/components/parameters/JobWorker'
@@ -1901,7 +1901,7 @@ paths:
         - name: timeout
           in: query
           description: The longest time until the response. The default is `30s`.
-          schema: { $ref: '#/components/schemas/Duration' }
+          schema: { $ref: '#/components/schemas/SendTimeout' }
       responses:
         '200':
           description: What is left on this node.

@@ -171,7 +171,7 @@ def before_call(context, case, kwargs):
     if case.path.startswith("/queues/"):
         keep_rules_of_queues(case)
     if case.path == "/jobs/drain":
-        case.query = {"timeout": "20ms"}
+        case.query = {"timeout": "500ms"}
     # The description has no words for "a duration, or a time that is not in the future".
     if case.path in ("/history", "/samples"):
         since = str(case.query.get("since", "1h"))
