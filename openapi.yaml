@@ -6816,8 +6816,8 @@ components:
           type: integer
           minimum: 0
           description: >-
-            How many messages a batch has. With `idempotency-key-reused`, the batch that was sent
-            with the key.
+            How many messages a batch has. With `idempotency-key-reused`, the messages or jobs that
+            were sent with the key.
         addresses:
           type: array
           items: { $ref: '#/components/schemas/AddressResult' }

@@ -240,6 +240,9 @@ def keep_rules_of_queues(case):
     action = case.path.rpartition("/")[2]
     if action == "jobs" and case.media_type == "application/json":
         keep_one_payload(body)
+    # A job that was not begun has no pause.
+    if str((case.query or {}).get("begun")).lower() == "false":
+        case.query.pop("delay", None)
     queue = f"/queues/{case.path_parameters['name']}"
     if "ids" in body:
         case.body = {"ids": post(f"{queue}/jobs", {"text": "not dead"})["ids"]}
