@@ -24,6 +24,8 @@ from visitors import Entrance, Visitors
 # The findings `flapping` and `crash-loop` last for two minutes after the last fault.
 HEALING_SECONDS = 180
 SHOWN_VIOLATIONS = 8
+# What a worker logs; that of an earlier release works on messages.
+FAILED_ATTEMPT = r"^pingctl: (job \w+ \(attempt|message \d+)"
 
 
 def refuse(violations: Iterable[str]) -> None:
@@ -84,7 +86,7 @@ class Trial:
         now = time.monotonic()
         expect("open requests", lambda: self.visitors.have_ended(before=now))
         self.seen.failed_jobs = [(host.name, *line) for host in self.stack.workers
-                                 for line in host.logged(r"^pingctl: (job \w+ \(attempt|message \d+)")]
+                                 for line in host.logged(FAILED_ATTEMPT)]
         refuse([*unexcused_failures(self.seen), *false_verdicts(self.seen)])
 
     def finish(self) -> None:
