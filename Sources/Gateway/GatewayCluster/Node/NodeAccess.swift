@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Memberlist
+import Messaging
 import Synchronization
 
 /// The node and its roster, for the routes that act in the cluster.
@@ -35,6 +36,25 @@ package struct NodeAccess: Sendable {
     ) async throws(CallError) -> [UInt8] {
         let order = CallOrder(member, method.rawValue, body: body, timeout: timeout)
         return try await order.reply(atMost: method.rules.replyLimit, by: node.call)
+    }
+
+    /// The same; `whenBegun` gets a function with which any thread can end the call as lost.
+    package func call(
+        _ method: PeerMethod,
+        of member: String,
+        body: [UInt8],
+        within timeout: Duration,
+        whenBegun: @escaping @Sendable (_ giveUp: @escaping @Sendable () -> Void) -> Void
+    ) async throws(CallError) -> [UInt8] {
+        let order = CallOrder(member, method.rawValue, body: body, timeout: timeout)
+        return try await order.reply(atMost: method.rules.replyLimit) { [node] order, listener in
+            let handle = node.call(order, listener)
+            whenBegun {
+                handle.perform(.cancel(.cancelled))
+                listener(.ended(.cancelled))
+            }
+            return handle
+        }
     }
 
     /// Calls a method of each member, and returns the results by the members' names.

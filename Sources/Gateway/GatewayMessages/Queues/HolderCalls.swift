@@ -12,13 +12,16 @@ import Synchronization
 ///
 /// A plain call would wait seconds for a crashed member's restart, or for a link that is cut.
 final class HolderCalls: Sendable {
-    private typealias Call = Task<QueueReply, Never>
+    /// A call in progress.
+    private struct Call: Sendable {
+        let start: Instant
+        let giveUp: @Sendable () -> Void
+    }
 
-    /// The requests in progress at one member.
+    /// The calls to one member, by their numbers.
     private struct Pending: Sendable {
-        var leases: Set<Call> = []
-        /// With the time of their start.
-        var others: [Call: Instant] = [:]
+        var leases: [UInt64: Call] = [:]
+        var others: [UInt64: Call] = [:]
     }
 
     /// How long one holder may take, beside the time for which it waits.
@@ -31,6 +34,7 @@ final class HolderCalls: Sendable {
     private let access: NodeAccess
     private let driver: JobDriver?
     private let pending = Mutex<[String: Pending]>([:])
+    private let lastCall = Atomic<UInt64>(0)
     private let hasEnded = Atomic(false)
     private let alarm = Alarm()
 
@@ -45,51 +49,27 @@ final class HolderCalls: Sendable {
     /// Whether further workers must poll, so that the lane has room for other calls.
     func isCrowded(_ member: String) -> Bool {
         pending.withLock { $0[member]?.leases.count ?? 0 >= Self.leaseLimit }
-            && member != access.roster.localName
     }
 
     /// Returns the member's reply; `failed` if it may have carried the request out.
     func ask(_ member: String, _ request: QueueRequest) async -> QueueReply {
-        let isLease = if case .lease = request.action { true } else { false }
-        let call = Task { await reply(of: member, to: request) }
-        let now = MonotonicClock.now
-        pending.withLock { pending in
-            if isLease {
-                pending[member, default: Pending()].leases.insert(call)
-            } else {
-                pending[member, default: Pending()].others[call] = now
-            }
-        }
-        defer { remove(call, of: member) }
-        // The call was not listed yet when the others were ended.
-        if isLease && areLeasesEnded { call.cancel() }
-        watch(after: now)
-        return await withTaskCancellationHandler {
-            await call.value
-        } onCancel: {
-            call.cancel()
-        }
-    }
-
-    private func remove(_ call: Call, of member: String) {
-        pending.withLock { pending in
-            guard var left = pending.removeValue(forKey: member) else { return }
-            left.leases.remove(call)
-            left.others[call] = nil
-            if !left.leases.isEmpty || !left.others.isEmpty { pending[member] = left }
-        }
-    }
-
-    private func reply(of member: String, to request: QueueRequest) async -> QueueReply {
         if let driver, member == access.roster.localName { return await driver.ask(request) }
-        let timeout = request.wait + Self.timeout
+        let isLease = if case .lease = request.action { true } else { false }
+        let number = lastCall.add(1, ordering: .relaxed).newValue
+        defer { set(nil, number, to: member, isLease: isLease) }
         do throws(CallError) {
             let bytes = try await access.call(
                 .queue,
                 of: member,
                 body: request.bytes,
-                within: timeout
-            )
+                within: request.wait + Self.timeout
+            ) { [self] giveUp in
+                let now = MonotonicClock.now
+                set(Call(start: now, giveUp: giveUp), number, to: member, isLease: isLease)
+                // The call was not listed yet when the others were ended.
+                if isLease && areLeasesEnded { giveUp() }
+                watch(after: now)
+            }
             return QueueReply.read(bytes) ?? .failed
         } catch {
             switch error {
@@ -97,6 +77,14 @@ final class HolderCalls: Sendable {
                 return .later
             default: return .failed
             }
+        }
+    }
+
+    private func set(_ call: Call?, _ number: UInt64, to member: String, isLease: Bool) {
+        pending.withLock { pending in
+            var calls = pending.removeValue(forKey: member) ?? Pending()
+            if isLease { calls.leases[number] = call } else { calls.others[number] = call }
+            if !calls.leases.isEmpty || !calls.others.isEmpty { pending[member] = calls }
         }
     }
 
@@ -117,11 +105,11 @@ final class HolderCalls: Sendable {
         for (name, calls) in pending.withLock({ $0 }) {
             let member = try? access.roster.member(named: name)
             if member?.isPresent != true {
-                for call in calls.leases.union(calls.others.keys) { call.cancel() }
+                for call in [calls.leases.values, calls.others.values].joined() { call.giveUp() }
             } else if member?.state == .suspect || routes[name] == .unreachable {
                 // Leases go on waiting: their jobs are only there, and some may be on their way.
-                for (call, start) in calls.others where now - start >= Self.doubtfulTimeout {
-                    call.cancel()
+                for call in calls.others.values where now - call.start >= Self.doubtfulTimeout {
+                    call.giveUp()
                 }
             }
             if !calls.others.isEmpty { watch(after: now) }
@@ -130,6 +118,6 @@ final class HolderCalls: Sendable {
 
     func endLeases() {
         hasEnded.store(true, ordering: .releasing)
-        for call in pending.withLock({ $0.values.flatMap(\.leases) }) { call.cancel() }
+        for call in pending.withLock({ $0.values.flatMap(\.leases.values) }) { call.giveUp() }
     }
 }

@@ -8,14 +8,16 @@ import JobQueue
 /// Its size grows with queues and members, but not with jobs.
 struct JobMemory: Sendable {
     /// Rows in each of the two halves of the cache.
-    private static let cacheLimit: Int = 4_096
+    private static let cacheLimit: Int = 16_384
 
     var tally = JobTally()
     var unsent: [String: UnsentJobs] = [:]
     private var lastPayload: Int64
-    /// The latest rows; `nil` for an id that has none. A job is read six times within a moment.
-    private var newer: [Job.ID: JobRow?] = [:]
-    private var older: [Job.ID: JobRow?] = [:]
+    /// Ids that have no row; the jobs of one request lie in one such gap.
+    var gap: Range<Job.ID> = 0..<0
+    /// The latest rows; a job is read six times within a moment.
+    private var newer: [Job.ID: JobRow] = [:]
+    private var older: [Job.ID: JobRow] = [:]
     /// Rows in which only the news of their copies is not on the disk yet.
     ///
     /// Most are soon written anyway. If the process ends first, their jobs are offered again.
@@ -25,16 +27,14 @@ struct JobMemory: Sendable {
 
     init(lastPayload: Int64) { self.lastPayload = lastPayload }
 
-    func recent(_ id: Job.ID) -> JobRow?? {
-        newer[id] ?? older[id] ?? unwritten[id].map(Optional.some)
-    }
+    func recent(_ id: Job.ID) -> JobRow? { newer[id] ?? older[id] ?? unwritten[id] }
 
-    mutating func remember(_ row: JobRow?, as id: Job.ID) {
+    mutating func remember(_ row: JobRow) {
         if newer.count >= Self.cacheLimit {
             swap(&newer, &older)
             newer.removeAll(keepingCapacity: true)
         }
-        newer.updateValue(row, forKey: id)
+        newer[row.record.job.id] = row
     }
 
     mutating func takePayloadNumber() -> Int64 {
@@ -49,8 +49,14 @@ struct JobMemory: Sendable {
         if !isWritten || !unwritten.isEmpty { unwritten[id] = isWritten ? nil : next }
         guard former !== next else { return }
         tally.replace(former?.entry, by: next?.entry)
-        if next != nil || recent(id) != nil { remember(next, as: id) }
-        for copy in next?.record.copies ?? [] where copy.state != .current {
+        guard let next else {
+            newer[id] = nil
+            older[id] = nil
+            return
+        }
+        remember(next)
+        if gap.contains(id) { gap = id + 1..<gap.upperBound }
+        for copy in next.record.copies where copy.state != .current {
             unsent[copy.member, default: UnsentJobs()].add(id, isNew: copy.ownRun == nil)
         }
     }
@@ -66,6 +72,7 @@ struct JobMemory: Sendable {
             if let id = (next ?? former)?.record.job.id { unwritten[id] = former }
         }
         changes = []
+        gap = 0..<0
         newer = [:]
         older = [:]
     }

@@ -46,18 +46,22 @@ package struct JobRows: JobTable {
     package mutating func record(_ id: Job.ID) throws(Failure) -> JobRecord? { try row(id)?.record }
 
     private mutating func row(_ id: Job.ID) throws(Failure) -> JobRow? {
+        guard !memory.gap.contains(id) else { return nil }
         if let known = memory.recent(id) { return known }
-        let row = try storedRow(id)
-        memory.remember(row, as: id)
-        return row
-    }
-
-    private func storedRow(_ id: Job.ID) throws(Failure) -> JobRow? {
-        try rows("WHERE id = ?", [.id(id)]).first
+        let next = try rows("WHERE id >= ? ORDER BY id LIMIT 1", [.id(id)]).first
+        guard let next, next.record.job.id == id else {
+            memory.gap = id..<(next?.record.job.id ?? .max)
+            return nil
+        }
+        memory.remember(next)
+        return next
     }
 
     package func payload(_ id: Job.ID) throws(Failure) -> [UInt8]? {
-        let row = if let known = memory.recent(id) { known } else { try storedRow(id) }
+        let row =
+            if let known = memory.recent(id) { known } else {
+                try rows("WHERE id = ?", [.id(id)]).first
+            }
         switch row?.payload {
         case .inline(let bytes): return bytes
         case .apart(let number, _):
