@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import GatewayAPI
+import GatewayAPI
 package import GatewayCluster
 package import GatewayRequests
 import HTTP1
@@ -19,8 +19,10 @@ package final class JobQueues: Sendable {
     private static let announceTimeout: Duration = .seconds(1)
     private static let pollInterval: Duration = .milliseconds(20)
 
+    package let watch: QueueWatch
     private let client: QueueClient
     private let editor: MetadataEditor
+    private let startsHolding: Bool
     private let isRetiring = Atomic(false)
     private var driver: JobDriver? { client.driver }
 
@@ -37,7 +39,9 @@ package final class JobQueues: Sendable {
             run.map { JobDriver(access, directory, journal, run: $0) }
         }
         client = QueueClient(access, directory, driver)
+        watch = QueueWatch(client)
         self.editor = editor
+        startsHolding = tag?.standing == .holding
     }
 
     package func add(to router: inout Router, admission: AccessControl) {
@@ -69,14 +73,8 @@ package final class JobQueues: Sendable {
         client.calls.membersChanged()
     }
 
-    /// This node's part of the queues; `nil` if it has a disk for jobs and cannot tell.
-    package func ownQueues() async -> [QueueBody]? {
-        guard driver != nil else { return [] }
-        guard let view = client.directory.view else { return nil }
-        let name = client.access.roster.localName
-        let own = await QueueCensus(client: client).count("", at: [name], view)
-        return own.notKnown.contains(name) ? nil : own.queues
-    }
+    /// Whether the node should hold queues, and cannot tell the other members.
+    package var lacksRoomForTag: Bool { startsHolding && !editor.present.announcesJobs }
 
     // MARK: Draining
 

@@ -26,7 +26,31 @@ struct QueueCensus: Sendable {
     func count(_ name: String, at members: [String], _ view: HolderDirectory.View) async
         -> QueuesBody
     {
-        let replies = await ask(members, QueueRequest(.count, in: name))
+        let replies = await ask(members, about: name, within: Self.timeout)
+        let (queues, answered) = Self.sum(replies, view, including: name)
+        let silent = members.filter { !answered.contains($0) }
+        return QueuesBody(queues: queues, notKnown: (view.absent + silent).sorted())
+    }
+
+    /// - `name`: empty for all queues.
+    func ask(_ members: [String], about name: String, within timeout: Duration) async
+        -> [String: QueueReply]
+    {
+        let request = QueueRequest(.count, in: name)
+        // A call to this node itself works too, and so has the same time limit.
+        return await client.access
+            .callEach(.queue, of: members, body: request.bytes, within: timeout)
+            .compactMapValues { (try? $0.get()).flatMap(QueueReply.read) }
+    }
+
+    /// Returns the queues sorted by name, and the members that have counted.
+    ///
+    /// - `name`: a queue that is listed also without jobs and workers.
+    static func sum(
+        _ replies: [String: QueueReply],
+        _ view: HolderDirectory.View,
+        including name: String = ""
+    ) -> (queues: [QueueBody], answered: Set<String>) {
         var queues: [String: QueueBody] = name.isEmpty ? [:] : [name: QueueBody(name: name)]
         var limits: [String: Int] = [:]
         for (member, reply) in replies {
@@ -42,14 +66,7 @@ struct QueueCensus: Sendable {
             body.limitBytes = body.holders.first.flatMap { limits[$0] }
             return body
         }
-        let silent = members.filter { limits[$0] == nil }
-        return QueuesBody(queues: bodies, notKnown: (view.absent + silent).sorted())
-    }
-
-    private func ask(_ members: [String], _ request: QueueRequest) async -> [String: QueueReply] {
-        // A call to this node itself works too, and so has the same time limit.
-        await client.access.callEach(.queue, of: members, body: request.bytes, within: Self.timeout)
-            .compactMapValues { (try? $0.get()).flatMap(QueueReply.read) }
+        return (bodies, Set(limits.keys))
     }
 }
 

@@ -21,6 +21,7 @@ final class QueueClient: Sendable {
     let directory: HolderDirectory
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
+    let added = AddedQueues()
     let calls: HolderCalls
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
@@ -40,6 +41,7 @@ final class QueueClient: Sendable {
         let end = ContinuousClock.now + Self.timeout
         let added: Job.ID? =
             if case .add(let jobs, _) = request.action { jobs.first?.id } else { nil }
+        defer { if added != nil { self.added.note(request.queue) } }
         var mayBeDone = false
         var isSafe: Bool { !mayBeDone || added?.hasKey != false }
         while true {

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import JobQueue
+import Memberlist
+import Synchronization
+
+/// What a node has found out about queues; the metrics and the findings are made of it.
+package struct QueueReport: Sendable {
+    /// The sums over the members that have answered.
+    package let queues: [QueueBody]
+    /// The members that were asked and have not answered; this node may be one of them.
+    package let silent: [String]
+    /// The members that hold queues.
+    package let holding: [String]
+    /// The members that have stopped with jobs on their disks, and are not dead.
+    package let stopped: [String]
+    /// `nil` if this node has no disk for jobs, or does not know what is on it.
+    fileprivate let own: QueueReply?
+}
+
+/// Counts queues for `GET /metrics`, `status` and `doctor`, and asks no more members than needed.
+package final class QueueWatch: Sendable {
+    /// One question to the holders of some queues.
+    private struct Inquiry: Sendable {
+        let queues: Set<String>
+        let members: [String]
+        /// The number of the last addition before the question.
+        let addition: UInt64
+        let start: ContinuousClock.Instant
+        let replies: Task<[String: QueueReply], Never>
+    }
+
+    private typealias Reading = (start: ContinuousClock.Instant, reply: Task<QueueReply, Never>)
+
+    /// How long this node's disk may take, and then the holders.
+    private static let timeout: Duration = .seconds(1)
+    /// How long the holders' replies are used again.
+    private static let cacheTime: Duration = .seconds(2)
+
+    let client: QueueClient
+    private let reading = Mutex<Reading?>(nil)
+    private let latest = Mutex<Inquiry?>(nil)
+    private var name: String { client.access.roster.localName }
+
+    init(_ client: QueueClient) { self.client = client }
+
+    /// This node's part of the queues, without a call; `nil` until the members are known.
+    package func ownQueues() async -> QueueReport? {
+        guard let view = client.directory.view else { return nil }
+        guard let driver = client.driver else { return report(of: [:], asked: [], view) }
+        let reply = await read(driver)
+        return report(of: reply.map { [name: $0] } ?? [:], asked: [name], view)
+    }
+
+    /// Adds what their holders say of this node's queues, and of those that its clients added to.
+    package func usedQueues(beside own: QueueReport) async -> QueueReport {
+        guard let view = client.directory.view else { return own }
+        let (added, addition) = client.added.all
+        let names = added.union(own.queues.map(\.name))
+        // The first holder knows the workers, so it need not ask the second.
+        let asked = added.union(own.queues.filter { $0.holders.first != name }.map(\.name))
+        let members = Set(asked.flatMap(view.members.servers)).subtracting([name]).sorted()
+        var (replies, counted) = ([String: QueueReply](), addition)
+        if !members.isEmpty {
+            let inquiry = inquiry(about: asked, at: members, after: addition)
+            (replies, counted) = (await inquiry.replies.value, inquiry.addition)
+        }
+        replies[name] = own.own
+        let all = report(of: replies, asked: members + own.silent, view, only: names)
+        if all.silent.isEmpty, view.absent.isEmpty {
+            let filled = all.queues.filter { $0.bytes > 0 }.map(\.name)
+            client.added.forget(added.subtracting(filled), upTo: counted)
+        }
+        return all
+    }
+
+    /// Asks all members with a disk for jobs, except those that are known not to answer.
+    package func allQueues(without silent: Set<String>, within timeout: Duration) async
+        -> QueueReport?
+    {
+        guard let view = client.directory.view else { return nil }
+        let members = view.present.filter { !silent.contains($0) }
+        let replies = await QueueCensus(client: client).ask(members, about: "", within: timeout)
+        return report(of: replies, asked: members, view)
+    }
+
+    /// Shares one reading among all who wait, so that nothing piles up before a hanging disk.
+    private func read(_ driver: JobDriver) async -> QueueReply? {
+        let present: Reading = reading.withLock { reading in
+            if let reading { return reading }
+            let task = Task {
+                let reply = await driver.ask(QueueRequest(.count, in: ""))
+                self.reading.withLock { $0 = nil }
+                return reply
+            }
+            reading = (.now, task)
+            return (.now, task)
+        }
+        guard .now - present.start < Self.timeout else { return nil }
+        let (replies, continuation) = AsyncStream<QueueReply>.makeStream()
+        Task { continuation.yield(await present.reply.value) }
+        return await replies.next(within: Self.timeout)
+    }
+
+    private func inquiry(about queues: Set<String>, at members: [String], after addition: UInt64)
+        -> Inquiry
+    {
+        latest.withLock { latest in
+            if let latest, .now - latest.start < Self.cacheTime, latest.members == members,
+                latest.queues == queues
+            {
+                return latest
+            }
+            let census = QueueCensus(client: client)
+            let subject = queues.count == 1 ? queues.joined() : ""
+            let inquiry = Inquiry(
+                queues: queues,
+                members: members,
+                addition: addition,
+                start: .now,
+                replies: Task { await census.ask(members, about: subject, within: Self.timeout) }
+            )
+            latest = inquiry
+            return inquiry
+        }
+    }
+
+    private func report(
+        of replies: [String: QueueReply],
+        asked: [String],
+        _ view: HolderDirectory.View,
+        only names: Set<String>? = nil
+    ) -> QueueReport {
+        let (queues, answered) = QueueCensus.sum(replies, view)
+        let roster = client.access.roster.soFar.snapshot
+        return QueueReport(
+            queues: queues.filter { names?.contains($0.name) ?? true },
+            silent: asked.filter { !answered.contains($0) },
+            holding: view.members.holding,
+            stopped: view.absent.filter { roster.member(named: $0)?.state != .dead },
+            own: answered.contains(name) ? replies[name] : nil
+        )
+    }
+}
+
+/// The queues to which this node's clients have added jobs that may not be done.
+final class AddedQueues: Sendable {
+    private struct State: Sendable {
+        /// The number of each queue's last addition.
+        var queues: [String: UInt64] = [:]
+        var additions: UInt64 = 0
+    }
+
+    /// Queues that are remembered; one more makes the older half go.
+    static let limit: Int = 1_000
+
+    private let state = Mutex(State())
+
+    /// The names, and the number of the last addition.
+    var all: (names: Set<String>, addition: UInt64) {
+        state.withLock { (Set($0.queues.keys), $0.additions) }
+    }
+
+    /// Call this after the addition, or a count in between would find the queue empty.
+    func note(_ queue: String) {
+        state.withLock { state in
+            state.additions += 1
+            state.queues[queue] = state.additions
+            guard state.queues.count > Self.limit else { return }
+            let middle = state.queues.values.sorted()[Self.limit / 2]
+            state.queues = state.queues.filter { $0.value > middle }
+        }
+    }
+
+    /// Forgets queues that were found empty, unless jobs were added after `addition`.
+    func forget(_ queues: Set<String>, upTo addition: UInt64) {
+        state.withLock { state in
+            for queue in queues where state.queues[queue] ?? 0 <= addition {
+                state.queues[queue] = nil
+            }
+        }
+    }
+}
