@@ -29,6 +29,10 @@ package struct Assessment: Sendable {
             applications += facts.missingRecords.findings
             unchecked += facts.missingRecords.unchecked
         }
+        if let queues = value(of: facts.queues).map(QueueRules.init) {
+            applications += queues.findings
+            unchecked += queues.unchecked
+        }
         if let rings = value(of: facts.rings) {
             let partitions: PartitionRules = PartitionRules(rings)
             applications += RingRules(instances: rings.instances).findings + partitions.findings

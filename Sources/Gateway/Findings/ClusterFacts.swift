@@ -8,6 +8,7 @@ package struct ClusterFacts: Sendable {
     package var members: Collected<[MemberFacts]> = .notAsked
     package var services: Collected<[ServiceFacts]> = .notAsked
     package var missingRecords: MissingRecords = MissingRecords()
+    package var queues: Collected<QueueFacts> = .notAsked
     package var rings: Collected<RingFacts> = .notAsked
     /// The reason for each `ip:port` of the node's join list that has never answered.
     package var unansweredJoins: Collected<[String: String]> = .notAsked

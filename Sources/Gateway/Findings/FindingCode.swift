@@ -45,6 +45,17 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case newAddressFailing = "new-address-failing"
     case recordRefused = "record-refused"
 
+    // MARK: Job queues
+
+    case queueWithoutWorker = "queue-without-worker"
+    case queueBehind = "queue-behind"
+    case queueFilling = "queue-filling"
+    case jobsDead = "jobs-dead"
+    case jobsOnOneDisk = "jobs-on-one-disk"
+    case holderAway = "holder-away"
+    case noHolder = "no-holder"
+    case holderUnannounced = "holder-unannounced"
+
     // MARK: One node
 
     case notJoined = "not-joined"
@@ -180,6 +191,9 @@ extension FindingCode {
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)
+        case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsDead: Row(.warning)
+        case .jobsOnOneDisk, .holderAway, .noHolder: Row(.warning)
+        case .holderUnannounced: Row(.note)
         case .notJoined: Row(.warning, causes: [.finding(.nameClaimed)])
         case .selfImpaired: Row(.warning, causes: Self.networkFaults.map(Cause.finding))
         case .addressLost: Row(.error)

@@ -52,6 +52,8 @@ package struct NodeFacts: Sendable {
     /// Whether members have fallen silent lately, which worsens the health score as well.
     package var hasSilentMembers: Bool = false
     package var hasReloadFailed: Bool = false
+    /// Whether the node should hold job queues, and its tags leave no room to say so.
+    package var lacksRoomForJobTag: Bool = false
     package var waitingMessages: UInt64 = 0
     /// The growth within `period`.
     package var counts: Counts = Counts()

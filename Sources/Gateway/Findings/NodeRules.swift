@@ -19,7 +19,7 @@ enum NodeRules {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
-            accessLog(node),
+            accessLog(node), QueueRules.unannounced(node),
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
     }

@@ -102,7 +102,7 @@ struct StorageRules {
                     + (holdsMuch ? ", and they fill the inbox." : "."),
                 advice: "Start more programs that read as this consumer, or delete it. "
                     + rule(after: idle),
-                evidence: ["Its last request was at least \(Self.text(idle)) ago."]
+                evidence: ["Its last request was at least \(roughly(idle)) ago."]
             )
         }
     }
@@ -143,7 +143,7 @@ struct StorageRules {
                     + (stored.discardsAbandoned
                         ? rule(after: topic.idle)
                         : "They hold up senders once they fill the inbox."),
-                evidence: ["No reader has fetched one for \(Self.text(topic.idle))."]
+                evidence: ["No reader has fetched one for \(roughly(topic.idle))."]
             )
         }
     }
@@ -156,19 +156,13 @@ struct StorageRules {
     private func rule(after idle: Duration) -> String {
         let left = stored.readerTimeout - idle
         let time =
-            left > .zero ? "After another \(Self.text(left)) without a reader" : "From now on"
+            left > .zero ? "After another \(roughly(left)) without a reader" : "From now on"
         let which = stored.discardsAbandoned ? "these messages" : "those that are not durable"
         return "\(time), a full inbox deletes \(which) (reader-timeout)."
     }
 
     private static func text(_ count: some BinaryInteger, _ noun: String = "message") -> String {
         "\(count) \(noun)\(count == 1 ? "" : "s")"
-    }
-
-    private static func text(_ time: Duration) -> String {
-        let seconds = time.components.seconds
-        return seconds < 120
-            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }
 
     private var deadLetters: [FindingBody] {
@@ -204,7 +198,7 @@ struct StorageRules {
                 advice: Self.advice(reason, for: recipient.name),
                 evidence: (isFilling
                     ? ["They fill more than half of that member's share of the outbox."] : [])
-                    + ["The oldest expires in \(Self.text(recipient.timeLeft))."]
+                    + ["The oldest expires in \(roughly(recipient.timeLeft))."]
             )
         }
         return Array(findings.prefix(Self.shownRecipients))

@@ -51,6 +51,13 @@ package func counted(_ count: Int, _ one: String, _ many: String) -> String {
     "\(count) \(count == 1 ? one : many)"
 }
 
+/// A length of time in one unit: `90 s`, `2 min`, `3 h`.
+func roughly(_ time: Duration) -> String {
+    let seconds = time.components.seconds
+    return seconds < 120
+        ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+}
+
 /// The first names in their alphabetical order: `a, b, c, d, e and 7 more`.
 package func listed(_ names: [String]) -> String {
     names.sorted().joined(showing: names.count > 6 ? 5 : 6)

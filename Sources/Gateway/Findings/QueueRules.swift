@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayAPI
+
+/// What is known of job queues, and of the members that store them.
+package struct QueueFacts: Sendable {
+    /// A member that stores jobs, and has lately gone or come.
+    package typealias Change = (member: String, isAway: Bool, age: Duration)
+
+    /// How long a holder may be away before its jobs get another second disk.
+    package static let restartTime: Duration = .seconds(60)
+    /// The same, with time for making the copies.
+    package static let repairTime: Duration = restartTime + .seconds(30)
+
+    /// A queue without `limitBytes` lacks the answer of its first holder, which knows the workers.
+    package var queues: [QueueBody] = []
+    /// The members that hold queues.
+    package var holding: [String] = []
+    /// The living members that were asked for their jobs in vain.
+    package var silent: [String] = []
+    /// The members that have stopped with jobs on their disks; dead members have their own finding.
+    package var stopped: [(member: String, age: Duration)] = []
+    package var changes: [Change] = []
+
+    package init() {}
+}
+
+/// Finds the queues whose jobs are not getting done, or are not safe.
+struct QueueRules {
+    /// Seconds for which a job may wait while its queue has no worker.
+    private static let workerTime: Int = 60
+    /// The same with workers; a shorter backlog is what a queue is for.
+    private static let backlogTime: Int = 15 * 60
+
+    let facts: QueueFacts
+
+    var findings: [FindingBody] {
+        let ofQueues = [withoutWorker, behind, filling, onOneDisk, deadLetters]
+        return withoutHolder + stoppedHolders + ofQueues.flatMap { $0 }
+    }
+
+    var unchecked: [String] {
+        guard !facts.silent.isEmpty else { return [] }
+        return ["The jobs at \(facts.silent.sorted().inWords) could not be counted."]
+    }
+
+    /// The finding of a node that would hold queues, if other members knew of its disk.
+    static func unannounced(_ node: NodeFacts) -> [FindingBody] {
+        guard node.lacksRoomForJobTag else { return [] }
+        return [
+            FindingBody(
+                .holderUnannounced,
+                of: node.name,
+                "\(node.name) holds no job queues, because its tags leave no room for pingd.jobs.",
+                advice: "Shorten its tags and restart it, or start it with --no-jobs."
+            )
+        ]
+    }
+
+    // MARK: Work
+
+    /// The queues whose first job has waited for that long, the longest wait first.
+    private func waiting(for seconds: Int, hasWorkers: Bool) -> [QueueBody] {
+        facts.queues.filter { queue in
+            // After a takeover, the new holder knows a lease before it knows the worker.
+            queue.limitBytes != nil && queue.oldestSeconds ?? 0 >= seconds
+                && (queue.workers > 0 || queue.running > 0) == hasWorkers
+        }
+        .sorted { $0.oldestSeconds ?? 0 > $1.oldestSeconds ?? 0 }
+    }
+
+    private var withoutWorker: [FindingBody] {
+        firstFindings(of: waiting(for: Self.workerTime, hasWorkers: false)) { queue in
+            FindingBody(
+                .queueWithoutWorker,
+                about: queue.name,
+                "The queue \(queue.name) has no worker, and \(Self.backlog(of: queue)).",
+                advice: "Start a worker: pingctl consume --queue \(queue.name) -- COMMAND."
+            )
+        }
+    }
+
+    private var behind: [FindingBody] {
+        firstFindings(of: waiting(for: Self.backlogTime, hasWorkers: true)) { queue in
+            FindingBody(
+                .queueBehind,
+                about: queue.name,
+                "The workers of the queue \(queue.name) are behind: \(Self.backlog(of: queue)).",
+                advice: "See with pingctl queues \(queue.name) whether the jobs get fewer. If not, "
+                    + "look for workers that hang, or start more: pingctl consume --queue "
+                    + "\(queue.name) -- COMMAND.",
+                evidence: [
+                    "It has \(counted(queue.workers, "worker", "workers")) and "
+                        + "\(counted(queue.running, "running job", "running jobs"))."
+                ]
+            )
+        }
+    }
+
+    private var deadLetters: [FindingBody] {
+        firstFindings(of: facts.queues.filter { $0.dead > 0 }) { queue in
+            FindingBody(
+                .jobsDead,
+                about: queue.name,
+                "The queue \(queue.name) has \(counted(queue.dead, "dead letter", "dead letters"))"
+                    + ": jobs that are out of attempts or time.",
+                advice: "See pingctl queues dead \(queue.name). Give them back with pingctl queues "
+                    + "retry \(queue.name) --all, or delete them with pingctl queues discard "
+                    + "\(queue.name) --all."
+            )
+        }
+    }
+
+    private static func backlog(of queue: QueueBody) -> String {
+        let time = roughly(.seconds(queue.oldestSeconds ?? 0))
+        return queue.waiting == 1
+            ? "1 job has waited for \(time)"
+            : "\(queue.waiting) jobs have waited for up to \(time)"
+    }
+
+    // MARK: Storage
+
+    private var filling: [FindingBody] {
+        let shares: [(queue: QueueBody, share: Double)] = facts.queues.compactMap { queue in
+            queue.limitBytes.map { (queue, Double(queue.bytes) / Double(max(1, $0))) }
+        }
+        return firstFindings(of: shares.filter { $0.share > 0.8 }) { queue, share in
+            let first =
+                queue.dead > queue.waiting
+                ? "Retry or discard its dead letters: pingctl queues dead \(queue.name)."
+                : "Start more workers: pingctl consume --queue \(queue.name) -- COMMAND."
+            return FindingBody(
+                .queueFilling,
+                about: queue.name,
+                "The queue \(queue.name) is \(Int(min(share, 1) * 100)) % full; a full queue "
+                    + "refuses jobs.",
+                advice: "\(first) Or raise --queue-bytes at \(queue.holders.inWords)."
+            )
+        }
+    }
+
+    /// The members whose restart or arrival explains that copies are missing for the moment.
+    private var restarting: [String] {
+        let hasTwo: Bool = facts.holding.count > 1
+        return facts.changes.filter { change in
+            hasTwo
+                ? change.age < QueueFacts.repairTime
+                : change.isAway && change.age < QueueFacts.restartTime
+        }
+        .map(\.member).sorted()
+    }
+
+    private var onOneDisk: [FindingBody] {
+        let restarting: [String] = restarting
+        return firstFindings(of: facts.queues.filter { $0.onOneDisk > 0 }) { queue in
+            let advice =
+                if !restarting.isEmpty {
+                    "Wait for \(restarting.inWords); pingctl queues shows when the copies are made."
+                } else if facts.holding.count > 1 {
+                    "See with pingctl queues whether they get fewer. If not, pingctl doctor checks "
+                        + "the disks and links of \(queue.holders.inWords)."
+                } else {
+                    "Start another node with --data-dir, or run pingctl queues resume at one that "
+                        + "is drained."
+                }
+            return FindingBody(
+                .jobsOnOneDisk,
+                as: restarting.isEmpty ? nil : .note,
+                about: queue.name,
+                "The queue \(queue.name) has \(counted(queue.onOneDisk, "job", "jobs")) on only "
+                    + "one disk.",
+                advice: advice,
+                evidence: facts.holding.count == 1 ? ["Only \(facts.holding[0]) holds queues."] : []
+            )
+        }
+    }
+
+    // MARK: Holders
+
+    private var withoutHolder: [FindingBody] {
+        guard facts.holding.isEmpty, !facts.queues.isEmpty else { return [] }
+        return [
+            FindingBody(
+                .noHolder,
+                "No member holds queues, so new jobs for \(facts.queues.map(\.name).inWords) are "
+                    + "refused.",
+                advice: "Run pingctl queues resume at a node that is drained, or start one with "
+                    + "--data-dir."
+            )
+        ]
+    }
+
+    private var stoppedHolders: [FindingBody] {
+        firstFindings(of: facts.stopped) { member, age in
+            let mayBeRestarting: Bool = age < QueueFacts.restartTime && !facts.holding.isEmpty
+            return FindingBody(
+                .holderAway,
+                as: mayBeRestarting ? .note : nil,
+                of: member,
+                "\(member) has stopped with jobs on its disk. Those without another copy cannot "
+                    + "run or be counted.",
+                advice: "Start it again; pingctl queues drain there hands its jobs over. If it is "
+                    + "gone for good, remove it with pingctl forget.",
+                evidence: facts.holding.isEmpty ? ["No other member holds queues."] : []
+            )
+        }
+    }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import TestSupport
+import Testing
+
+/// The findings about job queues.
+@Suite(.scoped) struct QueueRuleTests {
+    /// Facts of a healthy queue on two holders, after a change.
+    private func assess(_ change: (inout QueueBody, inout QueueFacts) -> Void) -> Assessment {
+        var queue = QueueBody(name: "orders")
+        (queue.waiting, queue.oldestSeconds, queue.workers) = (100, 1, 1)
+        (queue.holders, queue.bytes, queue.limitBytes) = (["a", "b"], 100, 1_000)
+        var queues = QueueFacts()
+        queues.holding = ["a", "b"]
+        change(&queue, &queues)
+        queues.queues = [queue]
+        var facts = ClusterFacts(from: .inside)
+        facts.queues = .known(queues)
+        return Assessment(facts)
+    }
+
+    private func found(_ change: (inout QueueBody, inout QueueFacts) -> Void) -> [String] {
+        assess(change).findings.map { "\($0.severity) \($0.code)" }
+    }
+
+    @Test(
+        arguments: [
+            (59, 0, 0, nil), (60, 0, 0, "queue-without-worker"),
+            (900, 0, 0, "queue-without-worker"),
+            (60, 0, 1, nil), (899, 1, 1, nil), (900, 1, 0, "queue-behind"),
+        ] as [(Int, Int, Int, String?)]
+    )
+    func `jobs may wait for a minute without a worker, and for 15 with one`(
+        age: Int,
+        workers: Int,
+        running: Int,
+        code: String?
+    ) {
+        let findings = found { queue, _ in
+            (queue.oldestSeconds, queue.workers, queue.running) = (age, workers, running)
+        }
+        #expect(findings == (code.map { ["warning \($0)"] } ?? []))
+    }
+
+    @Test func `without the first holder's answer, the workers are not known`() {
+        let assessment = assess { queue, facts in
+            (queue.oldestSeconds, queue.workers, queue.limitBytes) = (600, 0, nil)
+            facts.silent = ["a"]
+        }
+        #expect(assessment.verdict == .unknown)
+    }
+
+    @Test func `a queue that is nearly full says what fills it`() {
+        #expect(found { queue, _ in queue.bytes = 800 } == [])
+        let waiting = assess { queue, _ in queue.bytes = 801 }.findings
+        #expect(waiting.map(\.code) == ["queue-filling"])
+        #expect(waiting.first?.advice.contains("pingctl consume --queue orders") == true)
+        let dead = assess { queue, _ in (queue.bytes, queue.dead) = (801, 101) }.findings
+        #expect(dead.map(\.code) == ["queue-filling", "jobs-dead"])
+        #expect(dead.allSatisfy { $0.advice.contains("pingctl queues dead orders") })
+    }
+
+    @Test(arguments: [
+        (1, false, 0, "warning"), (1, true, 59, "note"), (1, true, 60, "warning"),
+        (2, false, 5, "note"), (2, true, 89, "note"), (2, true, 90, "warning"),
+    ])
+    func `jobs on one disk are a note only while a holder restarts or gets its copies`(
+        holders: Int,
+        isAway: Bool,
+        age: Int,
+        severity: String
+    ) {
+        let findings = found { queue, facts in
+            queue.onOneDisk = 1
+            facts.holding = Array(["a", "b"].prefix(holders))
+            facts.changes = [(isAway ? "c" : "a", isAway, .seconds(age))]
+        }
+        #expect(findings == ["\(severity) jobs-on-one-disk"])
+    }
+
+    @Test func `a holder that stops with jobs has a minute, unless it is the last one`() {
+        #expect(found { $1.stopped = [("c", .seconds(59))] } == ["note holder-away"])
+        #expect(found { $1.stopped = [("c", .seconds(60))] } == ["warning holder-away"])
+        let last = found { ($1.stopped, $1.holding) = ([("c", .zero)], []) }
+        #expect(last == ["warning no-holder", "warning holder-away"])
+    }
+
+    @Test func `a cluster without queues is well, also without a holder or room for the tag`() {
+        var node = NodeFacts(name: "a")
+        node.lacksRoomForJobTag = true
+        var facts = ClusterFacts(from: .inside)
+        (facts.node, facts.queues) = (.known(node), .known(QueueFacts()))
+        #expect(Assessment(facts).findings.map(\.code) == ["holder-unannounced"])
+        #expect(Assessment(facts).verdict == .well)
+    }
+}
