@@ -128,6 +128,7 @@ final class NodeFeatures: Sendable {
             journal,
             outbox,
             consumers: consumers,
+            queues: queues,
             counts: counts,
             monitor: monitor,
             services: localServices,
@@ -157,7 +158,8 @@ final class NodeFeatures: Sendable {
             counts: counts,
             registry: parts.metrics,
             version: settings.version,
-            monitor: monitor
+            monitor: monitor,
+            queues: queues.watch
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)
@@ -234,7 +236,7 @@ final class NodeFeatures: Sendable {
             speaksTLS: server.speaksTLS
         )
         metadata.announce(announcement, logger: logger)
-        if parts.jobTag?.standing == .holding, !metadata.present.announcesJobs {
+        if queues.lacksRoomForTag {
             logger.warning("the tags leave no room to announce that the node holds job queues")
         }
     }

@@ -38,6 +38,8 @@ struct ClusterView: Equatable, Sendable {
     /// Members whose state has changed lately, if `members` has names.
     var unsettled: [String] = []
     var refusedReturns: RefusedReturns = RefusedReturns()
+    /// Whether the member has a part of a job queue, or cannot tell.
+    var hasQueues: Bool = false
 
     /// Identifies the set of living members: FNV-1a (64 bits) of their sorted names, a zero byte
     /// behind each, in hexadecimal.
@@ -90,6 +92,7 @@ extension ClusterView {
             json.member("otherKey", refusedReturns.otherKey)
             json.member("otherLabel", refusedReturns.otherLabel)
         }
+        if hasQueues { json.member("hasQueues", true) }
         json.closeObject()
         return json.bytes
     }
@@ -113,6 +116,7 @@ extension ClusterView {
                 findings = try json.array(atMost: 16) { json throws(JSONError) in
                     try FindingBody(from: &json)
                 }
+            case "hasQueues": hasQueues = try json.bool()
             case "members": members = try json.names()
             case "unsettled": unsettled = try json.names()
             case "otherKey": refusedReturns.otherKey = try json.names(atMost: RefusedReturns.limit)

@@ -3,6 +3,7 @@
 import Determinism
 import GatewayAPI
 import GatewayCluster
+import GatewayMessages
 import GatewayRequests
 import LinkDiagnosis
 import Memberlist
@@ -41,11 +42,14 @@ struct Doctor: Sendable {
         for (link, trouble) in report.troubles(with: before) {
             run.add(complaint: trouble.linkState, of: link)
         }
+        let answered: DoctorReport = report
+        async let queues = countQueues(after: answered, before, within: limit)
         let second = await carryOut(run.secondRound(), true, limit, until: start + timeout)
         for (tester, result) in second { report.add(result, of: tester, to: &run, isSecond: true) }
 
         // The calls may have shown more, and members may have left.
-        let after = try await examination.examine()
+        var after = try await examination.examine()
+        after.queues = await queues ?? after.queues
         for (link, trouble) in report.troubles(with: after) {
             run.add(complaint: trouble.linkState, of: link)
         }
@@ -54,6 +58,17 @@ struct Doctor: Sendable {
             report.excuse(name)
         }
         return report.body(run.conclusion(), own: after, views.view(of: after))
+    }
+
+    /// Counts the job queues of the whole cluster; `nil`, without a call, if no member has one.
+    private func countQueues(
+        after report: DoctorReport,
+        _ own: SelfExamination.Result,
+        within timeout: Duration
+    ) async -> QueueReport? {
+        guard report.hasQueues || own.queues?.isEmpty == false else { return nil }
+        return await examination.queues.watch
+            .allQueues(without: report.silentMembers, within: timeout)
     }
 
     /// The members that have left, also those that are back already.

@@ -19,6 +19,10 @@ struct DoctorReport: Sendable {
     /// Silent members that run a release without views; others can try them all the same.
     private var older: Set<String> = []
 
+    /// Whether a member that has answered may have a part of a job queue.
+    var hasQueues: Bool { witnesses.values.contains(where: \.view.hasQueues) }
+    var silentMembers: Set<String> { Set(silent.keys) }
+
     mutating func add(_ answer: ViewExchange.PeerView, of name: String) {
         switch answer {
         case .view(let witness): witnesses[name] = witness

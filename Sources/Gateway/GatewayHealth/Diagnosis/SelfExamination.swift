@@ -32,12 +32,15 @@ struct SelfExamination: Sendable {
         var unansweredJoins: Collected<[String: String]> = .notAsked
         /// Findings of other members about themselves that explain what this node sees.
         var told: [FindingBody] = []
+        /// This node's part, until `status` or the doctor adds what other members have.
+        var queues: QueueReport?
 
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts: ClusterFacts = ClusterFacts(from: .inside)
             (facts.members, facts.services) = (.known(roster.facts), services)
             facts.missingRecords = missingRecords
+            if let queues { facts.queues = .known(queues.facts(among: roster)) }
             (facts.node, facts.reported, facts.measured) = (.known(node), told, links)
             let lanes: [String: RouteFacts.Route] = routes.mapValues {
                 if case .detour(let relay) = $0 { .detour(relay) } else { .unreachable }
@@ -60,6 +63,7 @@ struct SelfExamination: Sendable {
     let journal: JournalStore?
     let outbox: Outbox?
     let consumers: ConsumerQueue?
+    let queues: JobQueues
     let counts: NamedCounts
     let recent: RecentCounts
     let monitor: RequestMonitor
@@ -98,6 +102,8 @@ struct SelfExamination: Sendable {
         figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
         figures.traffic.expired = services.expired
         figures.traffic.standbys = services.failingStandbys
+        figures.lacksRoomForJobTag = queues.lacksRoomForTag
+        async let ownQueues = queues.watch.ownQueues()
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         figures.add(kept?.takeover, among: roster.snapshot)
@@ -112,7 +118,8 @@ struct SelfExamination: Sendable {
             routes: access.node.routes.all,
             refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
             // A node that has not joined says so, with the same addresses.
-            unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked
+            unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked,
+            queues: await ownQueues
         )
     }
 

@@ -4,6 +4,7 @@ import Determinism
 import Findings
 import GatewayAPI
 import GatewayCluster
+import GatewayMessages
 import GatewayRequests
 import HTTP1
 import HTTPServer
@@ -28,10 +29,16 @@ struct StatusRoute: Sendable {
         var found = try await examination.examine()
         let own: SelfExamination.Result = found
         async let told: [FindingBody] = witnesses.explain(own.services, in: own.roster)
+        async let queues: QueueReport? = usedQueues(beside: own.queues)
         found.troubles = await witnesses.explain(own.troubles, in: own.roster)
-        found.told = await told
+        (found.told, found.queues) = await (told, queues)
         let body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
         return Response(json: body, capacity: 1_024)
+    }
+
+    private func usedQueues(beside own: QueueReport?) async -> QueueReport? {
+        guard let own else { return nil }
+        return await examination.queues.watch.usedQueues(beside: own)
     }
 }
 

@@ -48,7 +48,8 @@ package struct ViewExchange: Sendable {
             clock: WallClock.microseconds / 1_000,
             troubles: found.troubles,
             findings: found.node.findings,
-            refusedReturns: found.refusedReturns
+            refusedReturns: found.refusedReturns,
+            hasQueues: found.queues?.isEmpty == false
         )
     }
 

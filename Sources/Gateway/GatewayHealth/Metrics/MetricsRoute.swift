@@ -2,6 +2,7 @@
 
 import Counting
 package import GatewayCluster
+package import GatewayMessages
 package import GatewayRequests
 package import GatewayTraffic
 import HTTP1
@@ -27,6 +28,8 @@ package struct MetricsRoute: Sendable {
     let registry: MetricsRegistry
     let version: String
     let monitor: RequestMonitor
+    /// `nil` for an observer.
+    let queues: QueueWatch?
 
     package init(
         roster: Roster,
@@ -35,7 +38,8 @@ package struct MetricsRoute: Sendable {
         counts: NamedCounts,
         registry: MetricsRegistry,
         version: String,
-        monitor: RequestMonitor = RequestMonitor()
+        monitor: RequestMonitor = RequestMonitor(),
+        queues: QueueWatch? = nil
     ) {
         self.roster = roster
         self.access = access
@@ -44,6 +48,7 @@ package struct MetricsRoute: Sendable {
         self.registry = registry
         self.version = version
         self.monitor = monitor
+        self.queues = queues
     }
 
     package func add(to router: inout Router) {
@@ -57,6 +62,10 @@ package struct MetricsRoute: Sendable {
             access?.report { report in
                 if scrape.add(report) { responder.complete { response(scrape.now) } }
             }
+            Task {
+                let own = await queues?.ownQueues()
+                if scrape.add(queues: own) { responder.complete { response(scrape.now) } }
+            }
             server.measure { measurements in
                 if scrape.add(measurements) { responder.complete { response(scrape.now) } }
             }
@@ -69,6 +78,7 @@ package struct MetricsRoute: Sendable {
         writeMembers(to: &writer)
         roster.servicesSoFar.write(to: &writer)
         monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
+        if queues != nil { QueueMetrics(of: roster.localName, found.queues).write(to: &writer) }
         registry.write(to: &writer)
         writer.write(counts.now(with: found.report))
         writeRequests(found.measurements, to: &writer)
@@ -204,13 +214,14 @@ extension ExpositionWriter {
     }
 }
 
-/// Collects what one scrape waits for: the node's report and the counts of the HTTP threads.
+/// Collects what one scrape waits for: the node's report, its queues and the HTTP threads' counts.
 private final class Scrape: Sendable {
     struct Found: Sendable {
         /// `nil` until the node has answered, and when it has stopped.
         var report: NodeReport?
         var measurements: ServerMeasurements?
-        fileprivate var missing = 2
+        var queues: QueueReport?
+        fileprivate var missing = 3
     }
 
     private let found = Mutex(Found())
@@ -221,6 +232,8 @@ private final class Scrape: Sendable {
     func add(_ report: NodeReport?) -> Bool { add { $0.report = report } }
 
     func add(_ measurements: ServerMeasurements) -> Bool { add { $0.measurements = measurements } }
+
+    func add(queues: QueueReport?) -> Bool { add { $0.queues = queues } }
 
     private func add(_ change: (inout Found) -> Void) -> Bool {
         found.withLock { found in
