@@ -248,3 +248,60 @@ tests:
         eval_time: 75m
         exp_samples:
           - { labels: '{instance="deserted"}', value: 1 }
+
+  - name: each fault of a queue is one alert; a short backlog, a handover and a restart are none
+    interval: 1m
+    input_series:
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="a",queue="deserted"}', values: '600+60x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="a",queue="deserted"}', values: '0x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="deserted",state="running"}', values: '0x10' }
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="a",queue="slow"}', values: '600+60x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="a",queue="slow"}', values: '2x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="slow",state="running"}', values: '2x10' }
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="a",queue="busy"}', values: '0+60x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="a",queue="busy"}', values: '2x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="busy",state="running"}', values: '2x10' }
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="a",queue="taken-over"}', values: '300x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="a",queue="taken-over"}', values: '0x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="taken-over",state="running"}', values: '1x10' }
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="b",queue="deserted"}', values: '300x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="b",queue="deserted"}', values: '0x10' }
+      - { series: 'pingd_job_queue_oldest_seconds{job="pingd",instance="b",queue="busy"}', values: '300x10' }
+      - { series: 'pingd_job_queue_workers{job="pingd",instance="b",queue="busy"}', values: '0x10' }
+      - { series: 'pingd_job_queue_bytes{job="pingd",instance="a",queue="large"}', values: '50x10' }
+      - { series: 'pingd_job_queue_bytes{job="pingd",instance="b",queue="large"}', values: '40x10' }
+      - { series: 'pingd_job_queue_limit_bytes{job="pingd",instance="a",queue="large"}', values: '100x10' }
+      - { series: 'pingd_job_queue_bytes{job="pingd",instance="a",queue="busy"}', values: '80x10' }
+      - { series: 'pingd_job_queue_limit_bytes{job="pingd",instance="a",queue="busy"}', values: '100x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="failing",state="dead"}', values: '1x10' }
+      - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="busy",state="dead"}', values: '0x10' }
+      - { series: 'pingd_job_queue_one_disk_jobs{job="pingd",instance="a",queue="unsafe"}', values: '5x10' }
+      - { series: 'pingd_job_queue_one_disk_jobs{job="pingd",instance="a",queue="busy"}', values: '0 5 5 0x7' }
+      - { series: 'pingd_job_holders{job="pingd",instance="a",state="holding"}', values: '2x10' }
+      - { series: 'pingd_job_holders{job="pingd",instance="a",state="stopped"}', values: '0 1 1 0x7' }
+      - { series: 'pingd_job_queues{job="pingd",instance="a"}', values: '7x10' }
+    promql_expr_test:
+      - expr: count by (alertname, queue) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="PingdQueueWithoutWorker",queue="deserted"}', value: 1 }
+          - { labels: '{alertname="PingdQueueBehind",queue="slow"}', value: 1 }
+          - { labels: '{alertname="PingdQueueFills",queue="large"}', value: 1 }
+          - { labels: '{alertname="PingdJobsDead",queue="failing"}', value: 1 }
+          - { labels: '{alertname="PingdJobsOnOneDisk",queue="unsafe"}', value: 1 }
+
+  - name: holders that are stopped, drained or cannot count are alerts
+    interval: 1m
+    input_series:
+      - { series: 'pingd_job_holders{job="pingd",instance="a",state="holding"}', values: '0x10' }
+      - { series: 'pingd_job_holders{job="pingd",instance="a",state="stopped"}', values: '1x10' }
+      - { series: 'pingd_job_holders{job="pingd",instance="b",state="holding"}', values: '0x10' }
+      - { series: 'pingd_job_holders{job="pingd",instance="b",state="stopped"}', values: '1x10' }
+      - { series: 'pingd_job_queues{job="pingd",instance="a"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="PingdHolderAway"}', value: 1 }
+          - { labels: '{alertname="PingdNoHolder"}', value: 1 }
+          - { labels: '{alertname="PingdQueuesNotCounted",instance="b"}', value: 1 }

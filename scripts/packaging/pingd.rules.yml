@@ -302,6 +302,93 @@ groups:
             pingctl outbox shows for which members, and why. At 100,000 messages or 256 MiB for one
             member, further ones are refused. Messages older than their ttl are removed.
 
+      # Job queues. Each node has its own part of a queue, so these rules join the parts.
+
+      - alert: PingdQueueWithoutWorker
+        expr: >-
+          max by (job, queue) (pingd_job_queue_oldest_seconds) >= 60
+          and max by (job, queue) (pingd_job_queue_workers) == 0
+          and sum by (job, queue) (pingd_job_queue_jobs{state="running"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Jobs wait in the queue {{ $labels.queue }}, and it has no worker
+          description: Start one with pingctl consume --queue {{ $labels.queue }} -- COMMAND.
+
+      - alert: PingdQueueBehind
+        expr: >-
+          max by (job, queue) (pingd_job_queue_oldest_seconds) >= 900
+          and (max by (job, queue) (pingd_job_queue_workers) > 0
+            or sum by (job, queue) (pingd_job_queue_jobs{state="running"}) > 0)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The workers of {{ $labels.queue }} are {{ $value | humanizeDuration }} behind
+          description: >-
+            See with pingctl queues {{ $labels.queue }} whether the jobs get fewer. If not, look for
+            workers that hang, or start more.
+
+      - alert: PingdQueueFills
+        expr: >-
+          sum by (job, queue) (pingd_job_queue_bytes)
+          / min by (job, queue) (pingd_job_queue_limit_bytes) > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The queue {{ $labels.queue }} is {{ $value | humanizePercentage }} full
+          description: >-
+            A full queue refuses jobs. Start more workers, retry or discard dead letters, or raise
+            queue-bytes at the holders that pingctl queues names.
+
+      - alert: PingdJobsDead
+        expr: sum by (job, queue) (pingd_job_queue_jobs{state="dead"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The queue {{ $labels.queue }} has dead letters
+          description: >-
+            Read them with pingctl queues dead {{ $labels.queue }}. Give them back with pingctl
+            queues retry, or delete them with pingctl queues discard.
+
+      - alert: PingdJobsOnOneDisk
+        expr: sum by (job, queue) (pingd_job_queue_one_disk_jobs) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Jobs of the queue {{ $labels.queue }} are on only one disk
+          description: >-
+            They would be lost with that disk. Two nodes must have data-dir, and not be drained.
+            pingctl doctor checks their disks and links.
+
+      - alert: PingdHolderAway
+        expr: max by (job) (pingd_job_holders{state="stopped"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has stopped with jobs on its disk
+          description: >-
+            Jobs without another copy cannot run or be counted. pingctl status names the member.
+            Start it again, or remove it with pingctl forget if it is gone for good.
+
+      - alert: PingdNoHolder
+        expr: >-
+          max by (job) (pingd_job_holders{state="holding"}) == 0
+          and sum by (job) (pingd_job_queues) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: No member holds queues, so new jobs are refused
+          description: Run pingctl queues resume at a node that is drained, or start one with data-dir.
+
+      - alert: PingdQueuesNotCounted
+        expr: pingd_job_holders{state="holding"} unless ignoring (state) pingd_job_queues
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot count its jobs"
+          description: >-
+            Its disk hangs or fails, so the other alerts miss its queues. Run pingctl status there.
+
       # HTTP
 
       - alert: PingdHTTPErrors
