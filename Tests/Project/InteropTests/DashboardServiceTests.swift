@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// The services on the dashboard, in a real browser.
+    /// The services and job queues on the dashboard, in a real browser.
     @Suite(.enabled(if: TestRun.has("chromium"), "no Chromium: scripts/test --peers"))
     struct DashboardServiceTests {
         @Test func `the page shows the errors of an instance, and names stay text`() throws {
@@ -19,6 +20,19 @@ extension RealPrograms {
             let list = "document.getElementById('service-list')?.innerText"
             try page.waits("the figures", until: "/<i>web1[^]*100 % errors\\s+p99/.test(\(list))")
             #expect(try page.text(of: "services-note").hasSuffix("through <i>web1"))
+            try page.close()
+        }
+
+        @Test func `the page shows a queue with its jobs, its holder and its fault`() throws {
+            let node = try NodeProcess("<i>web1", ["--data-dir", Temporary.folder().path()])
+            let page = try BrowserPage()
+            let added = try node.ask("POST /queues/orders/jobs", body: #"{"text":"17"}"#)
+            try #require(added.status / 100 == 2)
+            try page.go(to: node.url)
+            let list = "document.getElementById('queue-list')?.innerText"
+            let figures = "/orders\\s+one disk\\s+Waiting\\s+1\\s[^]*Holders\\s+<i>web1/"
+            try page.waits("the queue", until: "\(figures).test(\(list))")
+            #expect(page.events("Runtime.exceptionThrown").isEmpty)
             try page.close()
         }
 

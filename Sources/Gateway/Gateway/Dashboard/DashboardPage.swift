@@ -27,7 +27,7 @@ struct DashboardPage: Sendable {
         styles: [
             EmbeddedFiles.page_css, EmbeddedFiles.status_css, EmbeddedFiles.members_css,
             EmbeddedFiles.stream_css, EmbeddedFiles.send_css, EmbeddedFiles.doctor_css,
-            EmbeddedFiles.services_css, EmbeddedFiles.media_css,
+            EmbeddedFiles.services_css, EmbeddedFiles.queues_css, EmbeddedFiles.media_css,
         ],
         scripts: [
             EmbeddedFiles.text_js, EmbeddedFiles.ask_js, EmbeddedFiles.cluster_js,
@@ -36,7 +36,8 @@ struct DashboardPage: Sendable {
             EmbeddedFiles.figures_js, EmbeddedFiles.chart_js, EmbeddedFiles.samples_js,
             EmbeddedFiles.members_js, EmbeddedFiles.groups_js, EmbeddedFiles.member_js,
             EmbeddedFiles.stream_js, EmbeddedFiles.map_js, EmbeddedFiles.send_js,
-            EmbeddedFiles.consumers_js, EmbeddedFiles.services_js, EmbeddedFiles.page_js,
+            EmbeddedFiles.consumers_js, EmbeddedFiles.services_js, EmbeddedFiles.queues_js,
+            EmbeddedFiles.page_js,
         ]
     )
 

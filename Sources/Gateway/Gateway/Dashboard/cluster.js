@@ -85,7 +85,7 @@ const loadReport = async signal => {
     : { received: perSecond("inbox-messages-received"), sent: perSecond("messages-sent") };
   report = body;
   root.dataset.observer = body.observes === undefined ? "no" : "yes";
-  if (body.observes !== undefined) absent.add("messages").add("traffic");
+  if (body.observes !== undefined) absent.add("messages").add("traffic").add("queues");
 };
 
 const loadProbes = async signal => {

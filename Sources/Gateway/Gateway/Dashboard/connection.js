@@ -57,7 +57,7 @@ const session = async signal => {
   failures = 0;
   show("live");
   await Promise.race([ended, Promise.all([loadStatus(signal), loadPast(signal),
-    loadSamples(signal), services.load(signal), poll(signal)])]);
+    loadSamples(signal), services.load(signal), queues.load(signal), poll(signal)])]);
 };
 
 /* Asks for figures while the page is visible. The stream gives a sign of life only every 15 s. */
@@ -69,7 +69,7 @@ const poll = async signal => {
       await Promise.all([loadReport(signal), loadProbes(signal)]);
       if (round % 5 === 0) {
         await Promise.all([loadStatus(signal), loadSamples(signal), loadMember(),
-          loadConsumers(), services.load(signal)]);
+          loadConsumers(), services.load(signal), queues.load(signal)]);
       }
       if (round % 8 === 0) await loadMembers(signal);
       paint();

@@ -20,10 +20,6 @@ const services = (() => {
     make("span", {}, `p99 ${row.p99Ms === undefined ? "–" : milliseconds(row.p99Ms)}`),
   ] : [traffic.notKnown.length === 0 ? "no requests" : "requests not known"]);
 
-  const some = names => names.slice(0, LIMITS.subjects).map(name => shown(name, LIMITS.name))
-    .join(", ") + (names.length > LIMITS.subjects
-    ? ` and ${number(names.length - LIMITS.subjects)} more` : "");
-
   const details = ({ weight = 100, tags = [], note }) =>
     [weight === 100 ? "" : `weight ${number(weight)}`, tags.join(", "), note]
       .filter(Boolean).map(text => ` · ${shown(text, LIMITS.text)}`).join("");
@@ -70,9 +66,9 @@ const services = (() => {
         notKnown.length === 1 ? "member" : "members"} are not known`,
       list.length > LIMITS.services ? `${LIMITS.services} of ${number(list.length)} are shown` : "",
       traffic?.gateways.length > 0
-        ? `requests of the last minute through ${some(traffic.gateways)}` : "",
+        ? `requests of the last minute through ${someNames(traffic.gateways)}` : "",
       traffic?.notKnown.length > 0
-        ? `requests through ${some(traffic.notKnown)} are not known` : "",
+        ? `requests through ${someNames(traffic.notKnown)} are not known` : "",
     ].filter(Boolean).join("; "));
     $("service-list").replaceChildren(...downFirst.slice(0, LIMITS.services).map(serviceItem));
   };

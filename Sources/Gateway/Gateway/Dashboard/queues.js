@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+// The job queues of the cluster.
+
+const queues = (() => {
+  let askedAt = -Infinity, isAsking = false, painted = null;
+
+  /* The faults of a queue, by the figure that shows each; the limits are those of the findings. */
+  const faultsOf = queue => {
+    const age = queue.limitBytes === undefined ? 0 : queue.oldestSeconds ?? 0;
+    const hasWorkers = queue.workers > 0 || queue.running > 0;
+    return Object.fromEntries([
+      ["Workers", "no worker", !hasWorkers && age >= 60],
+      ["Oldest", "behind", hasWorkers && age >= 900],
+      ["Size", "nearly full", queue.bytes > 0.8 * queue.limitBytes],
+      ["On one disk", "one disk", queue.onOneDisk > 0],
+      ["Dead", "dead letters", queue.dead > 0],
+    ].filter(([, , holds]) => holds));
+  };
+
+  const queueItem = ({ queue, faults }) => {
+    // Only the first holder knows the limit and the workers.
+    const isServed = queue.limitBytes !== undefined;
+    const figures = {
+      Waiting: compact(queue.waiting), Running: compact(queue.running),
+      Delayed: compact(queue.delayed), Dead: compact(queue.dead),
+      Oldest: queue.oldestSeconds === undefined ? "–" : roughly(queue.oldestSeconds),
+      Workers: isServed ? number(queue.workers) : "not known",
+      "On one disk": compact(queue.onOneDisk),
+      Size: bytes(queue.bytes) + (isServed ? ` of ${bytes(queue.limitBytes)}` : ""),
+      Holders: someNames(queue.holders) || "none",
+    };
+    return make("li", {},
+      make("div", {}, make("h3", { class: "mono" }, shown(queue.name, 64)),
+        ...Object.values(faults).map(fault => make("span", { class: "badge suspect" }, fault))),
+      make("dl", {}, ...Object.entries(figures).map(([name, text]) =>
+        make("div", { class: name in faults ? "faulty" : "" },
+          make("dt", {}, name), make("dd", {}, text)))));
+  };
+
+  /* `body` is `null` if the node has not answered. Queues that were shown do not vanish with
+     their holders: the card then says what is not known. */
+  const show = body => {
+    const text = JSON.stringify(body);
+    if (text === painted) return;
+    painted = text;
+    const { queues: list = [], notKnown = [] } = body ?? {};
+    if (list.length > 0) $("queues").hidden = false;
+    else if (absent.has("queues") || body !== null && notKnown.length === 0) {
+      $("queues").hidden = true;
+    }
+    put($("queues-note"), body === null ? "not known" : [
+      notKnown.length > 0 ? `the jobs at ${someNames(notKnown)} are not known` : "",
+      list.length > LIMITS.queues ? `${LIMITS.queues} of ${number(list.length)} are shown` : "",
+    ].filter(Boolean).join("; "));
+    const isFaulty = ({ faults }) => Object.keys(faults).length > 0;
+    const faultyFirst = list.map(queue => ({ queue, faults: faultsOf(queue) }))
+      .sort((a, b) => isFaulty(b) - isFaulty(a));
+    $("queue-list").replaceChildren(...faultyFirst.slice(0, LIMITS.queues).map(queueItem));
+  };
+
+  /* The node asks every member with a disk. So the pause grows with the cluster, which keeps the
+     page at about ten calls a second, and it is longer while there are no queues. */
+  const load = async signal => {
+    const pause = Math.max(9000, 100 * members.size) * ($("queues").hidden ? 3 : 1);
+    if (isAsking || performance.now() - askedAt < pause) return;
+    isAsking = true;
+    try {
+      const begun = performance.now();
+      show(await askIfThere("queues", signal));
+      askedAt = begun;
+    } finally {
+      isAsking = false;
+    }
+  };
+
+  return { load };
+})();
