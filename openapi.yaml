@@ -1545,6 +1545,7 @@ paths:
                 running: 2
                 delayed: 0
                 dead: 0
+                failing: 0
                 oldestSeconds: 3
                 workers: 2
                 holders: [node2, node1]
@@ -6048,7 +6049,7 @@ components:
         after: { $ref: '#/components/schemas/JobId' }
     JobQueue:
       type: object
-      required: [name, waiting, running, delayed, dead, workers, holders, onOneDisk, bytes]
+      required: [name, waiting, running, delayed, dead, failing, workers, holders, onOneDisk, bytes]
       properties:
         name: { type: string }
         waiting:
@@ -6067,6 +6068,10 @@ components:
           type: integer
           minimum: 0
           description: Dead letters.
+        failing:
+          type: integer
+          minimum: 0
+          description: Waiting, running and delayed jobs that have failed three times or more.
         oldestSeconds:
           type: integer
           minimum: 0
@@ -6387,8 +6392,8 @@ components:
         subject:
           type: string
           description: >-
-            The service, consumer, topic, recipient, ring or ring instance that the finding is
-            about.
+            The service, queue, consumer, topic, recipient, ring or ring instance that the finding
+            is about.
         since: { type: string, format: date-time, description: 'When it began, if known.' }
         summary: { type: string, description: 'What is wrong, in a sentence.' }
         advice: { type: string, description: 'What to do, in a sentence.' }

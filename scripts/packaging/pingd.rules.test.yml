@@ -275,6 +275,8 @@ tests:
       - { series: 'pingd_job_queue_limit_bytes{job="pingd",instance="a",queue="busy"}', values: '100x10' }
       - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="failing",state="dead"}', values: '1x10' }
       - { series: 'pingd_job_queue_jobs{job="pingd",instance="a",queue="busy",state="dead"}', values: '0x10' }
+      - { series: 'pingd_job_queue_failing_jobs{job="pingd",instance="a",queue="failing"}', values: '3x10' }
+      - { series: 'pingd_job_queue_failing_jobs{job="pingd",instance="a",queue="busy"}', values: '0 3 3 3 0x6' }
       - { series: 'pingd_job_queue_one_disk_jobs{job="pingd",instance="a",queue="unsafe"}', values: '5x10' }
       - { series: 'pingd_job_queue_one_disk_jobs{job="pingd",instance="a",queue="busy"}', values: '0 5 5 0x7' }
       - { series: 'pingd_job_holders{job="pingd",instance="a",state="holding"}', values: '2x10' }
@@ -287,6 +289,7 @@ tests:
           - { labels: '{alertname="PingdQueueWithoutWorker",queue="deserted"}', value: 1 }
           - { labels: '{alertname="PingdQueueBehind",queue="slow"}', value: 1 }
           - { labels: '{alertname="PingdQueueFills",queue="large"}', value: 1 }
+          - { labels: '{alertname="PingdJobsFailing",queue="failing"}', value: 1 }
           - { labels: '{alertname="PingdJobsDead",queue="failing"}', value: 1 }
           - { labels: '{alertname="PingdJobsOnOneDisk",queue="unsafe"}', value: 1 }
 

@@ -340,6 +340,16 @@ groups:
             A full queue refuses jobs. Start more workers, retry or discard dead letters, or raise
             queue-bytes at the holders that pingctl queues names.
 
+      - alert: PingdJobsFailing
+        expr: sum by (job, queue) (pingd_job_queue_failing_jobs) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Jobs of the queue {{ $labels.queue }} have kept failing for 5 minutes
+          description: >-
+            Read the log of its workers, and mend the cause. pingctl queues {{ $labels.queue }}
+            counts the jobs.
+
       - alert: PingdJobsDead
         expr: sum by (job, queue) (pingd_job_queue_jobs{state="dead"}) > 0
         for: 1m

@@ -50,6 +50,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case queueWithoutWorker = "queue-without-worker"
     case queueBehind = "queue-behind"
     case queueFilling = "queue-filling"
+    case jobsFailing = "jobs-failing"
     case jobsDead = "jobs-dead"
     case jobsOnOneDisk = "jobs-on-one-disk"
     case holderAway = "holder-away"
@@ -191,7 +192,8 @@ extension FindingCode {
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)
-        case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsDead: Row(.warning)
+        case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead:
+            Row(.warning)
         case .jobsOnOneDisk, .holderAway, .noHolder: Row(.warning)
         case .holderUnannounced: Row(.note)
         case .notJoined: Row(.warning, causes: [.finding(.nameClaimed)])

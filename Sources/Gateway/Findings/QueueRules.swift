@@ -35,7 +35,7 @@ struct QueueRules {
     let facts: QueueFacts
 
     var findings: [FindingBody] {
-        let ofQueues = [withoutWorker, behind, filling, onOneDisk, deadLetters]
+        let ofQueues = [withoutWorker, behind, failing, filling, onOneDisk, deadLetters]
         return withoutHolder + stoppedHolders + ofQueues.flatMap { $0 }
     }
 
@@ -52,7 +52,7 @@ struct QueueRules {
                 .holderUnannounced,
                 of: node.name,
                 "\(node.name) holds no job queues, because its tags leave no room for pingd.jobs.",
-                advice: "Shorten its tags and restart it, or start it with --no-jobs."
+                advice: "Shorten its tags, or start it with --no-jobs."
             )
         ]
     }
@@ -93,6 +93,19 @@ struct QueueRules {
                     "It has \(counted(queue.workers, "worker", "workers")) and "
                         + "\(counted(queue.running, "running job", "running jobs"))."
                 ]
+            )
+        }
+    }
+
+    private var failing: [FindingBody] {
+        firstFindings(of: facts.queues.filter { $0.failing > 0 }) { queue in
+            FindingBody(
+                .jobsFailing,
+                about: queue.name,
+                "In the queue \(queue.name), \(counted(queue.failing, "job has", "jobs have")) "
+                    + "failed three times or more.",
+                advice: "Read the log of its workers, and mend the cause. The jobs are tried again "
+                    + "until they become dead letters; pingctl queues \(queue.name) counts them."
             )
         }
     }

@@ -26,6 +26,8 @@ package struct QueueBody: APIBody {
     /// Jobs whose delay, or whose pause after a failure, is not over.
     package var delayed: Int = 0
     package var dead: Int = 0
+    /// Jobs of the first three states that have failed three times or more.
+    package var failing: Int = 0
     /// How long the first of the waiting jobs has waited; `nil` if none waits.
     package var oldestSeconds: Int?
     package var workers: Int = 0

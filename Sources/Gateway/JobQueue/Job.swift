@@ -56,6 +56,9 @@ package struct Job: Equatable, Sendable {
         self.keepers = keepers
     }
 
+    /// Whether three attempts have failed; at the default back-off, that takes 15 to 30 s.
+    var isFailing: Bool { state == .waiting && attempts >= 3 || state == .leased && attempts > 3 }
+
     /// Whether this value replaces `other`; all members rank two values alike.
     ///
     /// The primary ranks before the version. Otherwise two primaries of one term could take turns

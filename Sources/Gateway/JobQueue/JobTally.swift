@@ -13,6 +13,7 @@ package struct JobTally: Equatable, Sendable {
         /// With the dead letters.
         var jobs: Int = 0
         var dead: Int = 0
+        var failing: Int = 0
         var bytes: Int = 0
     }
 
@@ -80,6 +81,7 @@ extension JobRecord {
     /// Whether both records are living jobs of one group.
     fileprivate func isCounted(like other: JobRecord) -> Bool {
         endedAt == nil && other.endedAt == nil && isScheduled == other.isScheduled
+            && job.isFailing == other.job.isFailing
             && job.queue == other.job.queue && job.primary == other.job.primary
             && copies.elementsEqual(other.copies) {
                 $0.member == $1.member && isPartner($0) == other.isPartner($1)
@@ -100,6 +102,7 @@ extension [JobTally.Group] {
         }
         self[index].jobs += sign
         self[index].dead += job.state == .dead ? sign : 0
+        self[index].failing += job.isFailing ? sign : 0
         self[index].bytes += bytes
         if self[index].jobs == 0 { remove(at: index) }
         return isEmpty

@@ -10,6 +10,7 @@ package struct QueueCount: Equatable, Sendable {
     package var running: Int = 0
     package var delayed: Int = 0
     package var dead: Int = 0
+    package var failing: Int = 0
     package var onOneDisk: Int = 0
     package var bytes: Int = 0
     package var workers: Int = 0
@@ -50,6 +51,7 @@ extension JobRequests {
             count.waiting += max(0, scheduled - delayed - leased)
             for group in groups {
                 count.dead += group.dead
+                count.failing += group.failing
                 count.bytes += group.bytes
                 count.onOneDisk += reachablePartners(of: group).isEmpty ? group.jobs : 0
             }

@@ -104,6 +104,7 @@ extension JobWriter {
         add(count.running)
         add(count.delayed)
         add(count.dead)
+        add(count.failing)
         add(count.onOneDisk)
         add(count.bytes)
         add(count.workers)
@@ -151,6 +152,7 @@ extension JobReader {
             running: count(),
             delayed: count(),
             dead: count(),
+            failing: count(),
             onOneDisk: count(),
             bytes: count(),
             workers: count(),

@@ -113,7 +113,7 @@ struct Replica: Sendable {
         }
     }
 
-    /// Whether a keeper that has the job may be back soon, while workers can get the job without it.
+    /// Whether a keeper that has the job may be back soon, and workers do not need it.
     private func awaitsRestart(_ record: JobRecord, first: String, at now: Instant) -> Bool {
         record.job.keepers.contains(first)
             && record.job.keepers.contains {

@@ -52,6 +52,11 @@ import Testing
         #expect(assessment.verdict == .unknown)
     }
 
+    @Test func `jobs that keep failing are a warning long before they are dead letters`() {
+        let findings = assess { queue, _ in (queue.delayed, queue.failing) = (1, 1) }.findings
+        #expect(findings.map(\.code) == ["jobs-failing"] && findings[0].severity == "warning")
+    }
+
     @Test func `a queue that is nearly full says what fills it`() {
         #expect(found { queue, _ in queue.bytes = 800 } == [])
         let waiting = assess { queue, _ in queue.bytes = 801 }.findings

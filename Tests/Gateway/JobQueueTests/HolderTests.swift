@@ -246,6 +246,19 @@ private final class Holders {
         #expect(cluster.count()?.running == 0)
     }
 
+    @Test func `a job counts as failing from its third failure until it is done`() {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(1))
+        var failing: [Int?] = []
+        for attempt in 1...4 {
+            let tokens = cluster.leased(cluster.wait()) ?? []
+            failing.append(cluster.count()?.failing)
+            _ = cluster.ask(attempt < 4 ? .release(tokens, delay: .zero) : .acknowledge(tokens))
+            failing.append(cluster.count()?.failing)
+        }
+        #expect(failing == [0, 0, 0, 0, 0, 1, 1, 0])
+    }
+
     @Test func `a lease that is given back counts as no attempt`() {
         let cluster = Holders(2)
         var options = JobOptions()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Findings
 import LinkDiagnosis
 import OutboxProtocol
@@ -9,6 +10,7 @@ import Testing
 
 @testable import GatewayHealth
 @testable import GatewayMessages
+@testable import JobQueue
 
 /// Small forms that nodes and scripts of a released version read: tags, entries and codes.
 @Suite(.scoped) struct FormTests {
@@ -135,6 +137,59 @@ import Testing
                 "rejected: \(RecordReply.rejected.bytes.escaped)",
                 "tag: \(tag.value(within: 512, hasLanes: true))",
             ]
+        )
+    }
+
+    @Test func `the calls and replies of job queues have the bytes that were released`() throws {
+        var job = Job(7, in: "q", JobOptions(), by: "one", keepers: ["one", "two"], at: .origin)
+        job.due = .origin - .seconds(2)
+        let token = LeaseToken(job: 7, lease: 2, member: "one")
+        let actions: [QueueRequest.Action] = [
+            .add([NewJob(id: 7, options: JobOptions(), payload: [65])], minCopies: 2),
+            .lease(limit: 3, duration: .seconds(30), wait: .seconds(1), worker: "w"),
+            .acknowledge([token]), .extend([token], by: .seconds(1), worker: "w"),
+            .release([token], delay: .seconds(1)), .giveBack([token]),
+            .listDead(after: 7, limit: 3, hasPayloads: true), .endDead([7], isDiscarded: true),
+            .count,
+        ]
+        let replies: [QueueReply] = [
+            .later, .failed, .added(copies: 2, isRepeated: false), .refused(.diskFull, limit: 9),
+            .leased([.init(token: token, attempt: 1, attempts: 60, payload: [65])]),
+            .outcomes([.changed, .outdated, .later, .ask("two")]),
+            .dead([.init(id: 7, attempts: 2, isExpired: true, age: .seconds(1), payload: [65])]),
+            .counts(
+                [
+                    QueueCount(
+                        queue: "q",
+                        waiting: 1,
+                        running: 2,
+                        delayed: 3,
+                        dead: 4,
+                        failing: 5,
+                        onOneDisk: 6,
+                        bytes: 7,
+                        workers: 8,
+                        oldest: .seconds(9)
+                    )
+                ],
+                limitBytes: 10
+            ),
+        ]
+        let entries = [JobSyncCall.Entry(job: job, payload: [65])]
+        let call = JobSyncCall(run: 1, calleeRun: 2, entries: entries, primaries: ["one": 3])
+        let reply = JobSyncReply(run: 2, answers: [.stored, .lacking, .newer(job)], isFull: true)
+        let requests = actions.map { QueueRequest($0, in: "q") }
+        #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
+        #expect(replies.map { QueueReply.read($0.bytes) } == replies)
+        #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
+        // Nodes must agree on the ids of a key, and on the queue that an id belongs to.
+        let id = JobIDs.keyed(2, key: [1, 2, 3, 4, 5, 6, 7, 8], payloads: [9, 10, 11], for: "q")[1]
+        try Released.expectKept(
+            "methods/job-forms.txt",
+            in: requests.map { "queue call: \($0.bytes.escaped)" }
+                + replies.map { "queue reply: \($0.bytes.escaped)" }
+                + ["sync call: \(call.bytes.escaped)", "sync reply: \(reply.bytes.escaped)"]
+                + ["token: \(token.text)", "id: \(id.jobText)"]
         )
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import GatewayAPI
 import TestSupport
 import Testing
 
@@ -42,6 +43,35 @@ import Testing
             let id = try SentMessage(Released.data(file)).id
             try Self.expectSame(node.ask("GET /send/\(id)"), as: file)
         }
+        try node.stop()
+    }
+
+    @Test func `a journal of format 6 has its jobs, its lease, its dead letter and its key`() throws
+    {
+        let journal = try ReleasedJournal("journal-v6")
+        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        try eventually("the member two to count as dead") {
+            try node.ask("GET /queues").status == 200
+        }
+        let queue: QueueBody = try node.ask("GET /queues/q").decoded()
+        #expect(queue.waiting == 2 && queue.running == 1 && queue.delayed == 1 && queue.dead == 1)
+        let leased: LeasedJobsBody = try node.ask("POST /queues/q/lease?limit=9").decoded()
+        #expect(leased.jobs.map(\.text) == ["small", String(repeating: "large", count: 200)])
+        let earlier = try JSONDecoder().decode(
+            LeasedJobsBody.self,
+            from: Released.data("journal-v6/job-leased.json")
+        )
+        let tokens = #"{"tokens":["\#(earlier.jobs[0].token)"]}"#
+        #expect(try node.ask("POST /queues/q/extend", body: tokens).status == 200)
+        let again = try node.ask(
+            "POST /queues/q/jobs",
+            fields: ["Idempotency-Key: k"],
+            body: #"{"text":"done"}"#
+        )
+        try Self.expectSame(again, as: "journal-v6/job-done.json")
+        #expect(
+            try node.ask("POST /queues/q/lease?wait=0s").decoded(LeasedJobsBody.self).jobs == []
+        )
         try node.stop()
     }
 

@@ -13,6 +13,7 @@ const queues = (() => {
       ["Oldest", "behind", hasWorkers && age >= 900],
       ["Size", "nearly full", queue.bytes > 0.8 * queue.limitBytes],
       ["On one disk", "one disk", queue.onOneDisk > 0],
+      ["Delayed", "jobs keep failing", queue.failing > 0],
       ["Dead", "dead letters", queue.dead > 0],
     ].filter(([, , holds]) => holds));
   };

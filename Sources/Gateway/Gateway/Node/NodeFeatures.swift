@@ -64,7 +64,7 @@ final class NodeFeatures: Sendable {
         proxy = parts.proxy
         if let loop = access.node.loop { proxy?.run(on: loop) }
         proxyCounts = proxy?.counts ?? ProxyCounts()
-        metadata = MetadataEditor(access: access)
+        metadata = MetadataEditor(access: access, jobTag: parts.jobTag)
         records = RecordDriver(access: access)
         announcer = ServiceAnnouncer(editor: metadata, records: records)
         localServices = LocalServices(

@@ -111,12 +111,21 @@ package final class MetadataEditor: Sendable {
     private let access: NodeAccess
     /// `nil` until the first use: the editor is made before the node has announced itself.
     private let metadata = Mutex<OwnMetadata?>(nil)
+    /// The node's first metadata may have had no room for it.
+    private let jobTag: JobTag?
 
-    package init(access: NodeAccess) { self.access = access }
+    package init(access: NodeAccess, jobTag: JobTag? = nil) {
+        self.access = access
+        self.jobTag = jobTag
+    }
 
     package var present: OwnMetadata { metadata.withLock { $0 ?? initial } }
 
-    private var initial: OwnMetadata { OwnMetadata(access.roster.localMember?.metadata ?? []) }
+    private var initial: OwnMetadata {
+        var metadata = OwnMetadata(access.roster.localMember?.metadata ?? [])
+        metadata.jobs = jobTag
+        return metadata
+    }
 
     /// Changes the metadata; `completion` runs when the cluster has been told, or with the failure.
     package func change(

@@ -49,6 +49,7 @@ struct QueueMetrics {
             $0.oldestSeconds ?? 0
         }
         write("workers", "Workers that wait for a job, or have one.") { $0.workers }
+        write("failing_jobs", "Jobs that have failed three times or more.") { $0.failing }
         write("one_disk_jobs", "Jobs that only one reachable member has.") { $0.onOneDisk }
         write("bytes", "Bytes that count towards the queue's limit.") { $0.bytes }
         write("limit_bytes", "The queue's limit; only its first holder has this.") { $0.limitBytes }

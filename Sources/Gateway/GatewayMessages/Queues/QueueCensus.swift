@@ -76,6 +76,7 @@ extension QueueBody {
         running += count.running
         delayed += count.delayed
         dead += count.dead
+        failing += count.failing
         onOneDisk += count.onOneDisk
         bytes += count.bytes
         // A worker that has just moved to another holder is known to both.

@@ -91,6 +91,12 @@ struct ListQueuesCommand: NodeCommand {
                     + "pingctl status"
             )
         }
+        for queue in all.queues where queue.failing > 0 {
+            console.complain(
+                "\(quantity(queue.failing, "job")) of \(queue.name) failed three times or more; "
+                    + "see the log of its workers"
+            )
+        }
         return QueuesCommand.report(notKnown: all.notKnown, to: console)
     }
 
