@@ -9,7 +9,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = (1...5).map { "journal-v\($0)" }
+    static let formats = (1...6).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
