@@ -105,7 +105,9 @@ package struct OutboxBatchLimits: Sendable {
     package var messagesPerOffer = 64
     /// A batch of `pingd.deliver` ends with the message whose payload reaches this size.
     package var offerBytes = 512 << 10
-    /// The same in a window. A body of more than 320 KiB waits a round trip for credit.
+    /// The same in a window.
+    ///
+    /// A body of more than 320 KiB waits a round trip for credit.
     package var windowBatchBytes = 256 << 10
     /// The messages in the windows of all recipients.
     package var messagesInWindows = 131_072

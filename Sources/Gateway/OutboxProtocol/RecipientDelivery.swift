@@ -16,7 +16,9 @@ struct RecipientDelivery: Sendable {
         case result(OutboxCallResult, call: UInt64)
     }
 
-    /// What the delivery waits for. A round begins with `reading`, and any phase may end the round.
+    /// What the delivery waits for.
+    ///
+    /// A round begins with `reading`, and any phase may end the round.
     private enum Phase: Sendable {
         /// For a wake, because the recipient is dead or has left.
         case away

@@ -31,7 +31,9 @@ struct OutboxCluster {
     var recipients: [SimulatedRecipient]
     var checker = DeliveryChecker()
     var chance: SplitMix64
-    /// The percentage of calls, and of replies, that are lost. As many are late.
+    /// The percentage of calls, and of replies, that are lost.
+    ///
+    /// As many are late.
     var lossPercent = 0
     /// The percentage of the journal's operations that fail.
     var journalFailurePercent = 0

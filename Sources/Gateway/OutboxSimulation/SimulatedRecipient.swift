@@ -34,7 +34,9 @@ struct SimulatedRecipient {
     /// How many more messages the inbox takes.
     var room = Int.max
     var isRunning = true
-    /// Counts the starts. A call reaches only the life in which it began.
+    /// Counts the starts.
+    ///
+    /// A call reaches only the life in which it began.
     private(set) var life = 0
     /// The latest life of the sender that has called; lanes drop the calls of earlier ones.
     var senderLife = 0
