@@ -12,7 +12,7 @@ import TextForms
 /// Jobs that are added together are neighbours on the disk. The 24 bits of the queue's name keep a
 /// client that may use one queue from finishing the jobs of another.
 package enum JobIDs {
-    /// - `chance`: new for each request; a machine that resumes from a snapshot would repeat a counter.
+    /// - `chance`: new for each request; a machine resumed from a snapshot would repeat a counter.
     package static func random(
         _ count: Int,
         unixMilliseconds time: Int64,

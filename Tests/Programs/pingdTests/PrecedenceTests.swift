@@ -102,6 +102,7 @@ import Testing
             "proxy-streams": "77",
             "proxy-listen": "127.0.0.1:8948", "discover": "n", "ping": "3s", "no-pong": "true",
             "inbox-messages": "5", "inbox-bytes": "4096", "data-dir": "/d",
+            "queue-bytes": "2MiB", "no-jobs": "true",
             "delivery-attempts": "3", "reader-timeout": "2h", "profile": "local", "meta": "a=b",
             "label": "l",
             "key": KeyTests.key, "serf": "true", "protocol-version": "3",

@@ -97,7 +97,6 @@ final class JobDriver: Sendable {
 
     /// Has clients ask other members; returns when no further change of theirs can follow.
     func stop() async {
-        guard directory.view != nil else { return }
         post(.stop(refusesAll: true))
         _ = await output(for: { .request(QueueRequest(.acknowledge([]), in: ""), $0) })
     }

@@ -12,9 +12,11 @@ import Synchronization
 
 /// A node's part in the cluster's job queues (docs/api/queues.md), from its start to its stop.
 package final class JobQueues: Sendable {
-    /// How long `retire` takes at most.
-    package static let retireTimeout: Duration = flushTimeout + announceTimeout + .seconds(1)
+    /// What the steps of a leave take at most, beside the time for handing over.
+    package static let retireTimeout: Duration =
+        flushTimeout + announceTimeout * 2 + journalTimeout * 3
 
+    private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
     private static let announceTimeout: Duration = .seconds(1)
     private static let pollInterval: Duration = .milliseconds(20)
@@ -127,17 +129,24 @@ package final class JobQueues: Sendable {
 
     private func wait(atMost timeout: Duration, until isDone: (JobHoldings) -> Bool) async {
         let end = ContinuousClock.now + timeout
-        while let held = await holdings(), !isDone(held), .now < end {
+        while .now < end, await holdings(within: end - .now).map(isDone) != true {
             try? await Task.sleep(for: Self.pollInterval)
         }
     }
 
-    /// Gives up after a moment, because a hanging disk must not hold up a leave.
-    private func holdings() async -> JobHoldings? {
+    private func holdings(within timeout: Duration = journalTimeout) async -> JobHoldings? {
         guard let driver else { return JobHoldings() }
-        let (results, continuation) = AsyncStream<JobHoldings?>.makeStream()
-        Task { continuation.yield(await driver.holdings()) }
-        return await results.next(within: Self.flushTimeout) ?? nil
+        return await result(within: timeout, of: driver.holdings)
+    }
+
+    /// Gives up after the timeout, because a hanging disk must not hold up a stop.
+    private func result<Value: Sendable>(
+        within timeout: Duration,
+        of work: @escaping @Sendable () async -> Value?
+    ) async -> Value? {
+        let (results, continuation) = AsyncStream<Value?>.makeStream()
+        Task { continuation.yield(await work()) }
+        return await results.next(within: timeout) ?? nil
     }
 
     private func announce(_ standing: JobTag.Standing) async throws(Problem) {
@@ -164,7 +173,7 @@ package final class JobQueues: Sendable {
 
     /// Hands the node's jobs over, before it leaves for good.
     package func leave(within timeout: Duration) async {
-        guard let held = await holdings(), held.jobs > 0, otherHolders > 0 else { return }
+        guard otherHolders > 0, await holdings()?.jobs != 0 else { return }
         try? await announce(.draining)
         await handOver(within: timeout)
     }
@@ -182,8 +191,11 @@ package final class JobQueues: Sendable {
         guard let driver, !isRetiring.exchange(true, ordering: .acquiringAndReleasing) else {
             return
         }
-        await driver.stop()
-        await wait(atMost: Self.flushTimeout, until: \.isFlushed)
+        // Before the node has found its cluster, it has changed nothing.
+        guard client.directory.view != nil else { return driver.retire() }
+        let end = ContinuousClock.now + Self.flushTimeout
+        _ = await result(within: Self.flushTimeout) { await driver.stop() }
+        await wait(atMost: end - .now, until: \.isFlushed)
         driver.retire()
         let held = await holdings()
         // The second copies that a drain has left here hide no job from the others.
