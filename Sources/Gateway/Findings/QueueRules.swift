@@ -210,10 +210,10 @@ struct QueueRules {
                 .holderAway,
                 as: mayBeRestarting ? .note : nil,
                 of: member,
-                "\(member) has stopped with jobs on its disk. Those without another copy cannot "
-                    + "run or be counted.",
-                advice: "Start it again; pingctl queues drain there hands its jobs over. If it is "
-                    + "gone for good, remove it with pingctl forget.",
+                "\(member) has stopped serving the jobs on its disk. Those without another copy "
+                    + "cannot run or be counted.",
+                advice: "Start it again; if it runs, pingctl doctor checks its disk. If it is gone "
+                    + "for good, remove it with pingctl forget.",
                 evidence: facts.holding.isEmpty ? ["No other member holds queues."] : []
             )
         }

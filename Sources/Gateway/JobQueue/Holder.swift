@@ -5,7 +5,7 @@ package import Determinism
 /// All that a member with a disk decides about queues, without clock, chance or disk of its own.
 ///
 /// One transaction takes any number of inputs, and then advances. The driver acts on the outputs
-/// after the commit. If the commit fails, it calls `rollBack()` instead.
+/// after the commit. If the commit fails, the driver begins a new run with a new holder.
 package struct Holder: Sendable {
     /// Names a request or a call until its reply.
     package typealias Ticket = UInt64
@@ -49,11 +49,10 @@ package struct Holder: Sendable {
     /// How long a worker waits at a member that does not serve the queue in its own view.
     private static let strayWait: Duration = .seconds(1)
     /// Room for the largest call; with less, a member takes no copies.
-    private static let callBytes: Int = 3 << 20
+    package static let callBytes: Int = 3 << 20
 
     private let limitBytes: Int
     private var exchange: JobExchange
-    private var committed: JobExchange
     private var workers = WaitingWorkers()
     private var senders: [Sender] = []
     private var refusesWorkers: Bool = false
@@ -64,7 +63,6 @@ package struct Holder: Sendable {
     package init(_ exchange: JobExchange, limitBytes: Int) {
         self.exchange = exchange
         self.limitBytes = limitBytes
-        committed = exchange
     }
 
     /// Copies get more room than own queues, because other members may have higher limits.
@@ -142,16 +140,6 @@ package struct Holder: Sendable {
             }
         }
         return Swift.exchange(&outputs, with: [])
-    }
-
-    package mutating func commit() { committed = exchange }
-
-    /// Goes back to the last commit, and forgets all requests; the driver tells their clients.
-    package mutating func rollBack() {
-        exchange = committed
-        workers = WaitingWorkers()
-        senders = []
-        outputs = []
     }
 
     // MARK: Requests

@@ -5,8 +5,8 @@ package import Determinism
 /// Keeps each job on the two holders of its queue, without clock, chance or disk of its own.
 ///
 /// Members, calls, replies and the time go in, with the table as one transaction sees it. The
-/// driver makes the returned calls and replies only after the commit; if that fails, it goes on
-/// with the value from before. Call `advance(to:in:)` after each change.
+/// driver makes the returned calls and replies only after the commit. Call `advance(to:in:)` after
+/// each change.
 package struct JobExchange: Sendable {
     /// A call must end within this time; a tombstone outlasts it.
     package static let callTimeout: Duration = .seconds(10)

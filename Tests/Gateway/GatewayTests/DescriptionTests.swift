@@ -4,6 +4,7 @@ import Foundation
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import JobQueue
 import Journal
 import Messaging
 import Serf

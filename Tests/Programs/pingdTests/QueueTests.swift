@@ -118,6 +118,39 @@ extension NodeProcess {
         #expect(try front.end(running).decoded() == TokensResultBody(done: 1, expired: []))
     }
 
+    @Test func `a holder whose journal fails steps aside, and repeats no job on its return`() throws
+    {
+        let cluster = try Cluster(holders: 2)
+        let (front, first) = (cluster.front, try cluster.holder(0))
+        let folder = try #require(cluster.folders[first.name])
+        try front.add(1...20)
+        try FileManager.default.moveItem(atPath: folder, toPath: folder + "-moved")
+        #expect(try front.work(20) == Array(1...20))
+        let away = try front.queue()
+        #expect(away.waiting == 0 && away.notKnown == [first.name])
+        try FileManager.default.moveItem(atPath: folder + "-moved", toPath: folder)
+        try eventually("its return") { try front.queue().holders.first == first.name }
+        try front.add(21...21)
+        #expect(try front.work(1) == [21])
+    }
+
+    @Test func `a sender waits while all holders restart`() throws {
+        let cluster = try Cluster(holders: 1)
+        let (front, only) = (cluster.front, try cluster.holder(0))
+        try only.stop()
+        try front.wait(forMembers: 1)
+        let asked = try TestConnection(
+            front.httpAddress,
+            request: "POST /queues/q/jobs",
+            fields: [],
+            body: Array(#"{"text":"1"}"#.utf8)
+        )
+        cluster.nodes[only.name] = try only.restarted()
+        // After a slow start, clients repeat `holder-unavailable`, unlike `no-holder`.
+        let response = try asked.lastResponse()
+        #expect(response.status == 200 || response.body.contains("holder-unavailable"))
+    }
+
     @Test func `a drain empties a disk, unless that disk is needed for a second copy`() throws {
         let cluster = try Cluster(holders: 3)
         try cluster.front.add(1...30)

@@ -96,7 +96,7 @@ final class NodeFeatures: Sendable {
             received: { feed.messagesReceived }
         )
         eventsAndQueries = EventsAndQueries(access, feed)
-        queues = JobQueues(access, metadata, journal, tag: parts.jobTag)
+        queues = JobQueues(access, metadata, journal, tag: parts.jobTag, logger: logger)
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }

@@ -11,12 +11,12 @@ package struct JobTag: Equatable, Sendable {
         case holding = "h"
         /// The member hands its jobs over, and takes no more.
         case draining = "d"
-        /// The process is ending with jobs on its disk.
+        /// The member has jobs on its disk, and its process ends or its journal fails.
         case stopped = "s"
     }
 
     package var standing: Standing
-    /// When the process has started, in milliseconds since 1970.
+    /// When the process has started or its journal has recovered, in milliseconds since 1970.
     package let run: UInt64
 
     package init(_ standing: Standing, run: UInt64) {

@@ -12,21 +12,28 @@ import Synchronization
 
 /// Runs the `Holder` of a node with a disk: makes its transactions, its calls and its replies.
 ///
-/// Inputs that arrive during a transaction wait, and share the next one.
+/// Inputs that arrive during a transaction wait, and share the next one. After a failed one, other
+/// members may take the jobs over. So the node then begins a new run, as after a restart.
 final class JobDriver: Sendable {
     private typealias Waiter = CheckedContinuation<Holder.Output?, Never>
 
+    enum Health: Sendable {
+        /// A transaction has failed, and the driver refuses all requests.
+        case failing(JournalError, hasJobs: Bool)
+        case recovered(run: UInt64)
+    }
+
     private struct Mailbox: Sendable {
+        var run: UInt64
         var inputs: Deque<Holder.Input> = []
         var waiters: [Holder.Ticket: Waiter] = [:]
-        /// The members whose replies the transaction in progress has taken.
-        var replied: [String] = []
         var lastTicket: Holder.Ticket = 0
         var isWorking: Bool = false
         /// Whether another transaction must follow, also without inputs.
         var isWoken: Bool = false
         /// Whether the last transaction has left nothing that a change of the members affects.
         var isIdle: Bool = false
+        var isFailing: Bool = false
         var isRetired: Bool = false
     }
 
@@ -45,23 +52,31 @@ final class JobDriver: Sendable {
     private let access: NodeAccess
     private let directory: HolderDirectory
     private let store: JobStore
-    private let run: UInt64
-    private let mailbox = Mutex(Mailbox())
+    private let whenChanged: @Sendable (Health) -> Void
+    private let mailbox: Mutex<Mailbox>
     /// `nil` until the members are known; only the journal's thread takes this lock.
     private let holder = Mutex<Holder?>(nil)
     private let alarm = Alarm()
 
-    init(_ access: NodeAccess, _ directory: HolderDirectory, _ journal: JournalStore, run: UInt64) {
+    /// - `whenChanged`: must not block.
+    init(
+        _ access: NodeAccess,
+        _ directory: HolderDirectory,
+        _ journal: JournalStore,
+        run: UInt64,
+        whenChanged: @escaping @Sendable (Health) -> Void
+    ) {
         self.access = access
         self.directory = directory
-        self.run = run
+        self.whenChanged = whenChanged
+        mailbox = Mutex(Mailbox(run: run))
         store = JobStore(journal)
     }
 
     // MARK: Inputs
 
     func ask(_ request: QueueRequest) async -> QueueReply {
-        guard let view = directory.view else { return .later }
+        guard let view = directory.view, !mailbox.withLock(\.isFailing) else { return .later }
         switch request.action {
         case .count, .listDead:
             let reply = await read(view) { holder, rows, now throws(JobRows.Failure) in
@@ -116,7 +131,7 @@ final class JobDriver: Sendable {
             await withCheckedContinuation { waiter in
                 mailbox.withLock { $0.waiters[ticket] = waiter }
                 guard !Task.isCancelled else { return resume(ticket, with: nil) }
-                post(input(ticket))
+                guard post(input(ticket)) else { return resume(ticket, with: nil) }
                 // The cancellation may have come before the input that it must follow.
                 if Task.isCancelled { post(.cancel(ticket)) }
             }
@@ -138,12 +153,16 @@ final class JobDriver: Sendable {
 
     // MARK: Transactions
 
-    private func post(_ input: Holder.Input?) {
-        let begins = mailbox.withLock { mailbox in
+    /// Returns false if the input is dropped, because the journal fails or its `run` is over.
+    @discardableResult
+    private func post(_ input: Holder.Input?, in run: UInt64? = nil) -> Bool {
+        let begins: Bool? = mailbox.withLock { mailbox in
+            guard !mailbox.isFailing, run ?? mailbox.run == mailbox.run else { return nil }
             if let input { mailbox.inputs.append(input) } else { mailbox.isWoken = true }
             return !exchange(&mailbox.isWorking, with: true)
         }
-        if begins { begin() }
+        if begins == true { begin() }
+        return begins != nil
     }
 
     private func begin() {
@@ -183,8 +202,7 @@ final class JobDriver: Sendable {
                     bytes += call.entries.reduce(0) {
                         $0 + JobTally.bytesOfJob + ($1.payload?.count ?? 0)
                     }
-                case .reply(_, let member): mailbox.replied.append(member)
-                case .cancel, .stop: break
+                case .reply, .cancel, .stop: break
                 }
                 inputs.append(input)
             }
@@ -205,6 +223,7 @@ final class JobDriver: Sendable {
         where members[name] == nil {
             members[name] = QueueMember(.away, run: former?.members.members[name]?.run ?? 0)
         }
+        let run = mailbox.withLock(\.run)
         var present =
             consume former
             ?? Holder(
@@ -230,43 +249,20 @@ final class JobDriver: Sendable {
     }
 
     private func complete(_ step: Step) {
-        holder.withLock { $0?.commit() }
+        let run = mailbox.withLock(\.run)
         for output in step.outputs {
             switch output {
             case .reply(_, let ticket), .answer(_, let ticket): resume(ticket, with: output)
-            case .call(let call, let member): Task { await self.call(member, with: call) }
+            case .call(let call, let member): Task { await self.call(member, with: call, in: run) }
             }
         }
         mailbox.withLock { mailbox in
-            mailbox.replied = []
             mailbox.isIdle = step.isIdle
             if let rest = step.rest, rest <= .zero { mailbox.isWoken = true }
         }
         // The journal counts whole milliseconds.
         if let rest = step.rest, rest > .zero { wake(after: rest + .milliseconds(1)) }
         continueIfWanted()
-    }
-
-    /// Ends all waits, since the holder forgets them, and tries again after a pause.
-    private func fail(with error: JournalError) {
-        holder.withLock { $0?.rollBack() }
-        let waiters = mailbox.withLock { mailbox in
-            // The holder still waits for the end of each call whose reply it has lost.
-            let ends = exchange(&mailbox.replied, with: []).map {
-                Holder.Input.reply(nil, from: $0)
-            }
-            mailbox.inputs.removeAll { input in
-                switch input {
-                case .request, .call, .cancel: true
-                case .reply, .stop: false
-                }
-            }
-            mailbox.inputs += ends
-            mailbox.isWorking = false
-            return exchange(&mailbox.waiters, with: [:])
-        }
-        for waiter in waiters.values { waiter.resume(returning: nil) }
-        if error.canGoOn { wake(after: Self.retryPause) }
     }
 
     private func continueIfWanted(withInputs: Bool = true) {
@@ -281,9 +277,64 @@ final class JobDriver: Sendable {
         alarm.set(to: MonotonicClock.now + time) { [weak self] in self?.post(nil) }
     }
 
-    private func call(_ member: String, with call: JobSyncCall) async {
+    private func call(_ member: String, with call: JobSyncCall, in run: UInt64) async {
         let timeout = JobExchange.callTimeout
         let reply = try? await access.call(.jobSync, of: member, body: call.bytes, within: timeout)
-        post(.reply(reply.flatMap(JobSyncReply.read), from: member))
+        post(.reply(reply.flatMap(JobSyncReply.read), from: member), in: run)
+    }
+
+    // MARK: A journal that fails
+
+    private func fail(with error: JournalError) {
+        if case .queueFull = error {
+            // The transaction has not begun.
+            mailbox.withLock { $0.isWorking = false }
+            return wake(after: Self.retryPause)
+        }
+        holder.withLock { $0 = nil }
+        let waiters = mailbox.withLock { mailbox in
+            mailbox.inputs = []
+            mailbox.isWorking = false
+            mailbox.isFailing = true
+            return exchange(&mailbox.waiters, with: [:])
+        }
+        for waiter in waiters.values { waiter.resume(returning: nil) }
+        guard error != .closed else { return }
+        Task {
+            whenChanged(.failing(error, hasJobs: await holdings()?.jobs != 0))
+            if error.canGoOn { await recover() }
+        }
+    }
+
+    private func recover() async {
+        while !mailbox.withLock(\.isRetired) {
+            try? await Task.sleep(for: Self.retryPause)
+            let result = await withCheckedContinuation { continuation in
+                store.change({ _, _, diskRoom in diskRoom }) { [self] result in
+                    continuation.resume(returning: result.map(beginRun))
+                }
+            }
+            switch result {
+            case .success(let hasBegun): if hasBegun { return }
+            case .failure(let error): if !error.canGoOn { return }
+            }
+        }
+    }
+
+    /// Begins a new run, unless a disk that is still full would fail again beside better ones.
+    private func beginRun(diskRoom: Int) -> Bool {
+        let name = access.roster.localName
+        let isNeeded = directory.view?.members.holding.allSatisfy { $0 == name } ?? true
+        guard diskRoom >= Holder.callBytes || isNeeded else { return false }
+        // A reading may have made a holder of the former run.
+        holder.withLock { $0 = nil }
+        let run = mailbox.withLock { mailbox in
+            mailbox.run = max(mailbox.run + 1, UInt64(max(0, WallClock.microseconds / 1_000)))
+            mailbox.isFailing = false
+            return mailbox.run
+        }
+        whenChanged(.recovered(run: run))
+        post(nil)
+        return true
     }
 }

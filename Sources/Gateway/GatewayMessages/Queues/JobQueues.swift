@@ -7,6 +7,7 @@ import HTTP1
 package import HTTPServer
 import JobQueue
 package import Journal
+package import Logging
 package import Memberlist
 import Synchronization
 
@@ -14,17 +15,16 @@ import Synchronization
 package final class JobQueues: Sendable {
     /// What the steps of a leave take at most, beside the time for handing over.
     package static let retireTimeout: Duration =
-        flushTimeout + announceTimeout * 2 + journalTimeout * 3
+        flushTimeout + OwnJobTag.timeout * 2 + journalTimeout * 3
 
     private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
-    private static let announceTimeout: Duration = .seconds(1)
     private static let pollInterval: Duration = .milliseconds(20)
 
     package let watch: QueueWatch
     private let client: QueueClient
-    private let editor: MetadataEditor
-    private let startsHolding: Bool
+    /// `nil` if the node stores no jobs, like `driver`.
+    private let tag: OwnJobTag?
     private let isRetiring = Atomic(false)
     private var driver: JobDriver? { client.driver }
 
@@ -33,17 +33,49 @@ package final class JobQueues: Sendable {
         _ access: NodeAccess,
         _ editor: MetadataEditor,
         _ journal: JournalStore?,
-        tag: JobTag?
+        tag first: JobTag?,
+        logger: Logger
     ) {
-        let run = journal == nil ? nil : tag?.run
-        let directory = HolderDirectory(access.roster, ownRun: run)
-        let driver = journal.flatMap { journal in
-            run.map { JobDriver(access, directory, journal, run: $0) }
+        let directory = HolderDirectory(access.roster, ownRun: journal == nil ? nil : first?.run)
+        var driver: JobDriver?
+        if let journal, let first {
+            let tag = OwnJobTag(first, editor: editor)
+            driver = JobDriver(access, directory, journal, run: first.run) { health in
+                let others = directory.view?.members.holding.filter {
+                    $0 != access.roster.localName
+                }
+                Self.announce(health, in: tag, isAlone: others?.isEmpty ?? true, logger)
+            }
+            self.tag = tag
+        } else {
+            tag = nil
         }
         client = QueueClient(access, directory, driver)
         watch = QueueWatch(client)
-        self.editor = editor
-        startsHolding = tag?.standing == .holding
+    }
+
+    /// Lets the other holders take over while the journal fails.
+    private static func announce(
+        _ health: JobDriver.Health,
+        in tag: OwnJobTag,
+        isAlone: Bool,
+        _ logger: Logger
+    ) {
+        // A node that leaves refuses the change, and needs none.
+        switch health {
+        case .failing(let error, let hasJobs):
+            guard !isAlone else { return }
+            logger.warning(
+                "jobs cannot be stored, so other members hold the queues",
+                metadata: ["reason": "\(error)"]
+            )
+            _ = try? tag.change { $0.failing = hasJobs ? .stopped : .draining }
+        case .recovered(let run):
+            _ = try? tag.change { state in
+                if state.failing.take() != nil { logger.info("jobs can be stored again") }
+                state.run = run
+            }
+        }
     }
 
     package func add(to router: inout Router, admission: AccessControl) {
@@ -76,14 +108,14 @@ package final class JobQueues: Sendable {
     }
 
     /// Whether the node should hold queues, and cannot tell the other members.
-    package var lacksRoomForTag: Bool { startsHolding && !editor.present.announcesJobs }
+    package var lacksRoomForTag: Bool { tag?.lacksRoom ?? false }
 
     // MARK: Draining
 
     private func drain(_ request: Request) throws(Problem) -> Handling {
         let timeout = try request.query.timeout(standard: .seconds(30))
         try request.requireNoMembers(of: "a drain")
-        return .task(.journal(after: timeout + Self.announceTimeout)) {
+        return .task(.journal(after: timeout + OwnJobTag.timeout)) {
             [self] () async throws(Problem) in
             guard driver != nil else { throw .noDiskForJobs }
             _ = try client.view()
@@ -151,15 +183,7 @@ package final class JobQueues: Sendable {
 
     private func announce(_ standing: JobTag.Standing) async throws(Problem) {
         guard standing == .stopped || !isRetiring.load(ordering: .acquiring) else { throw .leaving }
-        let (ends, continuation) = AsyncStream<Void>.makeStream()
-        try editor.change(timeout: Self.announceTimeout) { present in
-            var next = present
-            next.jobs?.standing = standing
-            return next
-        } completion: { _, _ in
-            continuation.finish()
-        }
-        await ends.next()
+        try await tag?.change { $0.wanted = standing }.next()
     }
 
     // MARK: Ending
@@ -199,7 +223,7 @@ package final class JobQueues: Sendable {
         driver.retire()
         let held = await holdings()
         // The second copies that a drain has left here hide no job from the others.
-        let isDrained = editor.present.jobs?.standing == .draining && held?.onlyHere == 0
+        let isDrained = tag?.wanted == .draining && held?.onlyHere == 0
         if held?.jobs != 0, !isDrained { try? await announce(.stopped) }
     }
 }

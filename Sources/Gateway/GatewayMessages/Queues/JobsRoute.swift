@@ -156,7 +156,10 @@ private struct JobsRequest {
             guard Self.optionNames.contains(name) else {
                 throw .unknownField(name, known: ["text", "json", "base64"] + Self.optionNames)
             }
-            let text = name == "attempts" ? "\(try reader.unsigned(name))" : try reader.string(name)
+            let text =
+                name == "attempts"
+                ? String(decoding: try reader.compactValue(), as: UTF8.self)
+                : try reader.string(name)
             try options.set(name, to: text)
         }
         try append(try fields.payload, options)
@@ -196,7 +199,10 @@ extension JobOptions {
         case "backoff": backoff = try duration(in: .zero ... .seconds(86_400), like: "10s")
         default:
             guard let number = Int(digits: text), (1...10_000).contains(number) else {
-                throw .invalidRequest(field: name, reason: "attempts must be from 1 to 10000.")
+                throw .invalidRequest(
+                    field: name,
+                    reason: "attempts must be a whole number from 1 to 10000."
+                )
             }
             attempts = number
         }

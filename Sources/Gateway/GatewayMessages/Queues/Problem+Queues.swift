@@ -76,7 +76,12 @@ extension Problem {
         }
         let step = "run workers, discard dead letters, or raise --queue-bytes of \"\(member)\""
         return switch refusal {
-        case .keyReused: Problem.keyReused.with(\.messages, limit)
+        case .keyReused:
+            Problem(
+                .unprocessableContent,
+                "idempotency-key-reused",
+                "This Idempotency-Key belongs to jobs with other payloads; use a new key."
+            ).with(\.messages, limit)
         case .tooFewHolders:
             Problem(
                 .serviceUnavailable,

@@ -49,7 +49,7 @@ final class QueueClient: Sendable {
             let holders =
                 added != nil
                 ? members.holders(of: request.queue) : members.servers(of: request.queue)
-            guard !holders.isEmpty || mayBeDone else { throw .noHolder }
+            guard !holders.isEmpty || mayBeDone || members.mayGetHolder else { throw .noHolder }
             var untried = holders[...]
             while .now < end, let member = untried.popFirst() {
                 switch await calls.ask(member, request) {
@@ -135,8 +135,9 @@ final class QueueClient: Sendable {
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now
         while !calls.areLeasesEnded {
-            let asked = try view().members.servers(of: queue)
-            guard !asked.isEmpty else { throw .noHolder }
+            let members = try view().members
+            let asked = members.servers(of: queue)
+            guard !asked.isEmpty || members.mayGetHolder else { throw .noHolder }
             var pauseTime = Self.retryPause
             for member in asked {
                 let polls = calls.isCrowded(member)
@@ -168,6 +169,11 @@ final class QueueClient: Sendable {
         }
         return []
     }
+}
+
+extension QueueMembers {
+    /// Whether a member with a disk is away, and so may be restarting.
+    fileprivate var mayGetHolder: Bool { members.values.contains { $0.standing == .away } }
 }
 
 extension QueueReply {
