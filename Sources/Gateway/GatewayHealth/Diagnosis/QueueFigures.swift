@@ -18,9 +18,10 @@ extension QueueReport {
         (facts.queues, facts.holding) = (queues, holding)
         // A suspect member has its own finding.
         facts.silent = silent.filter { roster.member(named: $0)?.state == .alive }
-        // A member says that it stops a moment before it leaves.
-        facts.stopped = stopped.compactMap { roster.member(named: $0) }
-            .map { ($0.name, $0.isPresent ? .zero : age(of: $0)) }
+        // A member stays alive for a moment before it leaves, and for long if its disk fails.
+        facts.stopped = stopped.compactMap { name, known in
+            roster.member(named: name).map { (name, $0.isPresent ? known : age(of: $0)) }
+        }
         guard queues.contains(where: { $0.onOneDisk > 0 }) else { return facts }
         facts.changes = facts.stopped.map { ($0.member, true, $0.age) }
         for member in roster.members

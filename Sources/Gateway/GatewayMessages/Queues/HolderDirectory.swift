@@ -12,6 +12,8 @@ final class HolderDirectory: Sendable {
         var members = QueueMembers()
         /// The members that are away, and may have jobs on their disks.
         var absent: [String] = []
+        /// When this node has first seen each of them so.
+        var absentSince: [String: ContinuousClock.Instant] = [:]
 
         /// The members that can be asked for their jobs, sorted.
         var present: [String] {
@@ -66,6 +68,7 @@ final class HolderDirectory: Sendable {
             // A node that ends with jobs says so before it leaves.
             if tag.standing == .stopped || member.state == .dead {
                 state.view.absent.append(member.name)
+                state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }
         state.view.members.update(members, at: .origin)

@@ -15,8 +15,9 @@ package struct QueueReport: Sendable {
     package let silent: [String]
     /// The members that hold queues.
     package let holding: [String]
-    /// The members that have stopped with jobs on their disks, and are not dead.
-    package let stopped: [String]
+    /// The members that have stopped with jobs on their disks, and are not dead; `known` is
+    /// how long this node has known that.
+    package let stopped: [(member: String, known: Duration)]
     /// `nil` if this node has no disk for jobs, or does not know what is on it.
     fileprivate let own: QueueReply?
 }
@@ -140,7 +141,8 @@ package final class QueueWatch: Sendable {
             queues: queues.filter { names?.contains($0.name) ?? true },
             silent: asked.filter { !answered.contains($0) },
             holding: view.members.holding,
-            stopped: view.absent.filter { roster.member(named: $0)?.state != .dead },
+            stopped: view.absent.filter { roster.member(named: $0)?.state != .dead }
+                .map { ($0, .now - (view.absentSince[$0] ?? .now)) },
             own: answered.contains(name) ? replies[name] : nil
         )
     }
