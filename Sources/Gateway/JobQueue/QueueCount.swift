@@ -21,9 +21,9 @@ package struct QueueCount: Equatable, Sendable {
 /// What is on one member's disk, for a drain or a stop.
 package struct JobHoldings: Equatable, Sendable {
     package var jobs: Int = 0
-    /// Those of which the member is the primary.
+    /// The jobs whose primary is this member.
     package var own: Int = 0
-    /// Those that no other member that answers has.
+    /// The jobs that no other reachable member has.
     package var onlyHere: Int = 0
     /// See `JobExchange.isFlushed`.
     package var isFlushed: Bool = true
@@ -32,7 +32,9 @@ package struct JobHoldings: Equatable, Sendable {
 }
 
 extension JobRequests {
-    /// Counts the jobs of which this member is the primary, or the first keeper beside a gone one.
+    /// Counts the jobs whose primary is this member.
+    ///
+    /// If a job's primary is gone, the reachable keeper with the first name counts the job.
     func count<Table: JobTable>(_ queue: String, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> QueueCount
     {

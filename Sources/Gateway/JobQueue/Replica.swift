@@ -93,7 +93,7 @@ struct Replica: Sendable {
         func isCurrent(_ member: String) -> Bool {
             member == name || record[member]?.state == .current && record[member]?.ownRun == run
         }
-        // A clone has the jobs of its original, and nobody would tell it when they are done.
+        // A cloned disk drops its copy: the keepers would never tell the clone of the job's end.
         if !keepers.contains(name), keepers.allSatisfy(isCurrent) { return record.endedAt = now }
         guard let first = holders.first, !awaitsRestart(record, first: first, at: now),
             claim(&record, at: now)

@@ -10,10 +10,10 @@ import Synchronization
 final class HolderDirectory: Sendable {
     struct View: Sendable {
         var members = QueueMembers()
-        /// The members that are away, and may have jobs on their disks.
-        var absent: [String] = []
-        /// When this node has first seen each of them so.
+        /// The members that are away and may have jobs, and when this node has first seen that.
         var absentSince: [String: ContinuousClock.Instant] = [:]
+
+        var absent: [String] { absentSince.keys.sorted() }
 
         /// The members that can be asked for their jobs, sorted.
         var present: [String] {
@@ -49,6 +49,12 @@ final class HolderDirectory: Sendable {
         }
     }
 
+    /// The members beside this node that hold queues; 0 while the members are not known.
+    var otherHolders: Int {
+        let name = roster.localName
+        return view?.members.holding.count { $0 != name } ?? 0
+    }
+
     private func next(of snapshot: MemberSnapshot, after former: State) -> State {
         var state = State(version: snapshot.version)
         var members: [String: QueueMember] = [:]
@@ -67,7 +73,6 @@ final class HolderDirectory: Sendable {
             members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
             // A node that ends with jobs says so before it leaves.
             if tag.standing == .stopped || member.state == .dead {
-                state.view.absent.append(member.name)
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }

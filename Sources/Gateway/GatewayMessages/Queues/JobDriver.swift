@@ -323,9 +323,7 @@ final class JobDriver: Sendable {
 
     /// Begins a new run, unless a disk that is still full would fail again beside better ones.
     private func beginRun(diskRoom: Int) -> Bool {
-        let name = access.roster.localName
-        let isNeeded = directory.view?.members.holding.allSatisfy { $0 == name } ?? true
-        guard diskRoom >= Holder.callBytes || isNeeded else { return false }
+        guard diskRoom >= Holder.callBytes || directory.otherHolders == 0 else { return false }
         // A reading may have made a holder of the former run.
         holder.withLock { $0 = nil }
         let run = mailbox.withLock { mailbox in
@@ -336,5 +334,15 @@ final class JobDriver: Sendable {
         whenChanged(.recovered(run: run))
         post(nil)
         return true
+    }
+}
+
+extension Task where Failure == Never {
+    /// `nil` after the timeout, because the driver's disk may hang; the task goes on.
+    @discardableResult
+    func value(within timeout: Duration) async -> Success? {
+        let (values, continuation) = AsyncStream<Success>.makeStream()
+        Task<Void, Never> { continuation.yield(await value) }
+        return await values.next(within: timeout)
     }
 }

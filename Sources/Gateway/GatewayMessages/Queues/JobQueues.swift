@@ -41,10 +41,7 @@ package final class JobQueues: Sendable {
         if let journal, let first {
             let tag = OwnJobTag(first, editor: editor)
             driver = JobDriver(access, directory, journal, run: first.run) { health in
-                let others = directory.view?.members.holding.filter {
-                    $0 != access.roster.localName
-                }
-                Self.announce(health, in: tag, isAlone: others?.isEmpty ?? true, logger)
+                Self.announce(health, in: tag, isAlone: directory.otherHolders == 0, logger)
             }
             self.tag = tag
         } else {
@@ -142,10 +139,7 @@ package final class JobQueues: Sendable {
         )
     }
 
-    private var otherHolders: Int {
-        let name = client.access.roster.localName
-        return client.directory.view?.members.holding.count { $0 != name } ?? 0
-    }
+    private var otherHolders: Int { client.directory.otherHolders }
 
     /// Waits until the other holders have all that they can take.
     private func handOver(within timeout: Duration) async {
@@ -168,17 +162,7 @@ package final class JobQueues: Sendable {
 
     private func holdings(within timeout: Duration = journalTimeout) async -> JobHoldings? {
         guard let driver else { return JobHoldings() }
-        return await result(within: timeout, of: driver.holdings)
-    }
-
-    /// Gives up after the timeout, because a hanging disk must not hold up a stop.
-    private func result<Value: Sendable>(
-        within timeout: Duration,
-        of work: @escaping @Sendable () async -> Value?
-    ) async -> Value? {
-        let (results, continuation) = AsyncStream<Value?>.makeStream()
-        Task { continuation.yield(await work()) }
-        return await results.next(within: timeout) ?? nil
+        return await Task(operation: driver.holdings).value(within: timeout) ?? nil
     }
 
     private func announce(_ standing: JobTag.Standing) async throws(Problem) {
@@ -218,7 +202,7 @@ package final class JobQueues: Sendable {
         // Before the node has found its cluster, it has changed nothing.
         guard client.directory.view != nil else { return driver.retire() }
         let end = ContinuousClock.now + Self.flushTimeout
-        _ = await result(within: Self.flushTimeout) { await driver.stop() }
+        await Task(operation: driver.stop).value(within: Self.flushTimeout)
         await wait(atMost: end - .now, until: \.isFlushed)
         driver.retire()
         let held = await holdings()

@@ -89,9 +89,6 @@ extension Deadline {
 /// The jobs in a request's body, without their ids.
 private struct JobsRequest {
     private static let optionNames: [String] = ["delay", "ttl", "attempts", "backoff"]
-    private static let lineTypes: [String] = [
-        "application/x-ndjson", "application/ndjson", "application/jsonl",
-    ]
 
     private(set) var jobs: [NewJob] = []
     private var bytes: Int = 0
@@ -104,7 +101,7 @@ private struct JobsRequest {
         }
         try request.requireNoCoding()
         let type = request.fields["Content-Type"]?.part(before: ";").withoutOuterSpace.lowercased()
-        if type.map(Self.lineTypes.contains) == true {
+        if type.map(BatchRequest.lineTypes.contains) == true {
             try read(lines: request.body, shared)
         } else if try BodyType(request, accepted: Self.accepted) == .bytes {
             try append(request.body, shared)
@@ -117,7 +114,7 @@ private struct JobsRequest {
     }
 
     private static let accepted: [String] = [
-        "application/json", lineTypes[0], "application/octet-stream",
+        "application/json", BatchRequest.lineTypes[0], "application/octet-stream",
     ]
 
     /// Whether a second object begins a line, as when curl sends lines without their type.

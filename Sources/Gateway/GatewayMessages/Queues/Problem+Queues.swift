@@ -130,7 +130,7 @@ extension Query {
 }
 
 extension BodyReader {
-    /// Reads tokens or ids of one queue; `read` returns `nil` for a text that is none.
+    /// Reads tokens or ids of one queue; `read` returns `nil` for any other text.
     mutating func items<Item>(_ field: String, of queue: String, _ read: (String) -> Item?)
         throws(Problem) -> [Item]
     {

@@ -101,9 +101,7 @@ package final class QueueWatch: Sendable {
             return (.now, task)
         }
         guard .now - present.start < Self.timeout else { return nil }
-        let (replies, continuation) = AsyncStream<QueueReply>.makeStream()
-        Task { continuation.yield(await present.reply.value) }
-        return await replies.next(within: Self.timeout)
+        return await present.reply.value(within: Self.timeout)
     }
 
     private func inquiry(about queues: Set<String>, at members: [String], after addition: UInt64)

@@ -22,6 +22,11 @@ struct BatchRequest: Sendable {
         let followedChoice: String?
     }
 
+    /// The media types of a body with a JSON object in each line.
+    static let lineTypes: [String] = [
+        "application/x-ndjson", "application/ndjson", "application/jsonl",
+    ]
+
     /// Members that are compared to find the owners and the nearest members of all lines.
     private static let comparisonLimit: Int = 1_000_000
     /// The most lines for which memory is taken before they are read.
@@ -72,9 +77,8 @@ struct BatchRequest: Sendable {
         try request.requireNoCoding()
         let field = request.fields["Content-Type"] ?? ""
         switch field.part(before: ";").withoutOuterSpace.lowercased() {
-        case "application/x-ndjson", "application/ndjson", "application/jsonl",
-            "application/octet-stream", "application/x-www-form-urlencoded", "":
-            break
+        case "application/octet-stream", "application/x-www-form-urlencoded", "": break
+        case let type where lineTypes.contains(type): break
         case let type: throw .unsupportedMediaType(type, accepted: ["application/x-ndjson"])
         }
     }
