@@ -39,7 +39,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("Determinism"),
         module("TextForms"),
         module("BoundedCollections", deque),
-        module("JSONText"),
+        module("JSONText", "TextForms"),
         module("Counting"),
         module("PrometheusText", coreMetrics),
     ],

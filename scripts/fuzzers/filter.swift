@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism JSONText Wire Serf
+// modules: TextForms Determinism JSONText Wire Serf
 // properties: FilterProperties BrokenProperty
 // longest: 4096
 // seconds: 2

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: BoundedCollections Determinism JSONText Wire Serf Messaging
+// modules: TextForms BoundedCollections Determinism JSONText Wire Serf Messaging
 // properties: LaneProperties LaneDriver BrokenProperty Choices
 // longest: 2048
 

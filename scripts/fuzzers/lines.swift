@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: JSONText
+// modules: TextForms JSONText
 // properties: JSONLinesProperties BrokenProperty
 // longest: 512
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism JSONText Wire Serf
+// modules: TextForms Determinism JSONText Wire Serf
 // sources: Inspection/State/ProtobufReader Inspection/State/ProgramState
 // sources: Inspection/State/Ring Inspection/State/PartitionRing Inspection/State/Silence
 // properties: StateProperties BrokenProperty

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Writes a compact JSON text in the order of the calls, and adds the commas.
 ///
 /// The gateway writes its responses with it, and pingctl its requests.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayCluster
 import GatewayRequests
 import GatewayTraffic
 import HTTP1
 import HTTPServer
 import Logging
+import Memberlist
 import Reactor
 import TLS
 
@@ -34,6 +36,8 @@ struct GatewayListener: Sendable {
             case .passed(let number): .passed(number)
             }
         if isPlain { settings.identity = nil }
+        // The API keeps threads of its own, so that it answers however busy the visitors make these.
+        if role != .api { settings.loops = core.node?.access.node.loops ?? [] }
         do {
             server = try Server.start(settings, router: routes, logger: core.logger)
         } catch {

@@ -5,21 +5,25 @@
 /// A user gets another place while it has fewer than four times the free ones (the dynamic
 /// thresholds of Choudhury and Hahne). So one user can take four fifths, and the next four fifths
 /// of the rest.
+@usableFromInline
 package struct FairShares<User: Hashable & Sendable>: Sendable {
-    private var counts: [User: Int] = [:]
-    package private(set) var total: Int = 0
+    @usableFromInline var counts: [User: Int] = [:]
+    @usableFromInline package internal(set) var total: Int = 0
 
     package init() {}
 
     /// Takes one of `places`; returns `false` if the user has its share, or has `limit`.
+    @inlinable
     package mutating func take(_ user: User, of places: Int, atMost limit: Int = .max) -> Bool {
-        let count: Int = counts[user] ?? 0
+        let index: Dictionary<User, Int>.Index? = counts.index(forKey: user)
+        let count: Int = index.map { counts.values[$0] } ?? 0
         guard count < limit, count / 4 < places - total else { return false }
-        counts[user] = count + 1
+        if let index { counts.values[index] += 1 } else { counts[user] = 1 }
         total += 1
         return true
     }
 
+    @inlinable
     package mutating func release(_ user: User) {
         guard let index = counts.index(forKey: user) else { return }
         total -= 1

@@ -2,6 +2,7 @@
 
 package import Determinism
 import JSONText
+import TextForms
 
 /// The ping/pong game of one node: a state machine without a clock.
 ///

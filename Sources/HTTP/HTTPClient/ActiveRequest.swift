@@ -1,97 +1,119 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import HTTP1
+package import HTTP1
 import Reactor
 
-/// The state of one request to an upstream, until its end.
-final class ActiveRequest {
-    let id: UInt64
+/// Takes the events of a request to an upstream, on the loop that has made it.
+package protocol UpstreamListener: AnyObject {
+    func receive(_ event: UpstreamEvent)
+    /// Follows the events that have come together.
+    func flush()
+    /// Whether content can go to `directSocket` once all that was delivered is consumed.
+    var takesDirectContent: Bool { get }
+    /// The socket to which the next bytes of the body may go within the kernel.
+    var directSocket: Int32? { get }
+}
+
+/// One request to an upstream, on its loop; calls after its end are ignored.
+package final class ActiveRequest {
     let request: ClientRequest
+    let purpose: RequestPurpose
     /// The end of its wait for a connection.
     let deadline: Instant
     private let upstream: UpstreamPool
-    private let listener: UpstreamClient.Listener
-    var purpose: RequestPurpose = .relay
+    /// `nil` after the last event.
+    private(set) var listener: (any UpstreamListener)?
     /// The connection that is used or being made for it.
     var connection: UpstreamConnection?
     /// Whether `connection` has got its head.
-    var isSent = false
-    /// The number of addresses that were tried.
-    var attempts = 0
-    var isRetried = false
-    private(set) var isOver = false
+    var isSent: Bool = false
+    /// The addresses that have not accepted a connection for it.
+    var tried: [SocketAddress] = []
+    var isRetried: Bool = false
+    private(set) var isOver: Bool = false
     /// Whether the head of the final response was reported.
     private(set) var hasHead: Bool = false
     /// Bytes of the response's body that were delivered and not consumed.
-    private(set) var unconsumed = 0
+    private var unconsumed: Int = 0
     /// Bytes of the request's body that were written and not taken.
-    private var untaken = 0
+    package private(set) var untaken: Int = 0
     /// The body that was written before there was a connection.
     private var held: [[UInt8]] = []
     private var heldEnd: HeaderFields?
-    private var events: [UpstreamEvent] = []
+    private var owesFlush: Bool = false
 
     init(
-        _ id: UInt64,
-        _ request: ClientRequest,
+        _ request: consuming ClientRequest,
+        for purpose: RequestPurpose,
         upstream: UpstreamPool,
-        listener: @escaping UpstreamClient.Listener
+        listener: any UpstreamListener
     ) {
-        self.id = id
         self.request = request
+        self.purpose = purpose
         self.upstream = upstream
         self.listener = listener
-        deadline = upstream.loop.now + upstream.settings.waitingTime
+        deadline = upstream.loop.now + upstream.shared.settings.waitingTime
     }
 
     /// Whether sending the request again has no effect beyond that of sending it once.
     var mayRetry: Bool {
-        upstream.settings.retries && !isRetried && request.method.isIdempotent
+        upstream.shared.settings.retries && !isRetried && request.method.isIdempotent
             && request.hasNoContent
     }
 
-    // MARK: Calls through `UpstreamRequest`
+    /// Whether the connection must read no further, because the listener is behind.
+    var isHeldBack: Bool {
+        unconsumed > 0
+            && (unconsumed >= upstream.shared.settings.window
+                || listener?.takesDirectContent == true)
+    }
 
-    func write(_ content: [UInt8]) {
+    // MARK: Calls of the listener
+
+    /// Sends more of the request's body, within `UpstreamSettings.writeWindow`.
+    package func write(_ content: [UInt8]) {
+        guard !isOver else { return }
         untaken += content.count
         guard untaken <= UpstreamSettings.writeWindow else {
             return upstream.fail(self, .windowExceeded)
         }
-        guard isSent, let connection else {
-            held.append(content)
-            return
-        }
+        guard isSent, let connection else { return held.append(content) }
         connection.write(content)
     }
 
-    func finish(_ trailers: HeaderFields) {
-        guard isSent, let connection else {
-            heldEnd = trailers
-            return
-        }
+    /// Ends the request's body.
+    package func finish(_ trailers: HeaderFields) {
+        guard isSent, let connection else { return heldEnd = trailers }
         connection.endRequest(trailers)
     }
 
-    func consume(_ count: Int) {
+    /// Makes room for `count` more bytes of the response's body.
+    package func consume(_ count: Int) {
         unconsumed -= min(max(0, count), unconsumed)
         connection?.scheduleEndOfTurn()
     }
 
-    func cancel() {
-        events = []
+    /// Closes the request's connection; no event follows.
+    package func cancel() {
+        listener = nil
         upstream.remove(self)
     }
+
+    /// The socket to which the next bytes of the request's body may go within the kernel.
+    package var directSocket: Int32? { isSent ? connection?.directSocket : nil }
+
+    /// This many bytes have gone to `directSocket`.
+    package func passed(_ count: Int) { connection?.passedOn(count) }
 
     // MARK: Events
 
     /// Returns the body that was written before there was a connection.
     func takeHeld() -> (content: [[UInt8]], end: HeaderFields?) {
-        defer { (held, heldEnd) = ([], nil) }
-        return (held, heldEnd)
+        (exchange(&held, with: []), heldEnd.take())
     }
 
-    /// Queues `event` until `deliver`.
+    /// Passes an event on; `flush` follows.
     func report(_ event: UpstreamEvent) {
         guard !isOver else { return }
         switch event {
@@ -100,21 +122,22 @@ final class ActiveRequest {
         case .taken(let count): untaken -= count
         default: break
         }
-        events.append(event)
+        owesFlush = true
+        listener?.receive(event)
     }
 
-    /// Accepts no further event.
+    func flush() { if exchange(&owesFlush, with: false), !isOver { listener?.flush() } }
+
+    /// Accepts no further event but the last.
     func end() {
         isOver = true
         connection = nil
-        (held, heldEnd) = ([], nil)
+        _ = takeHeld()
     }
 
-    /// Passes the queued events to the listener.
-    func deliver() {
-        guard !events.isEmpty else { return }
-        let events = events
-        self.events = []
-        listener(events)
+    func report(last event: UpstreamEvent) {
+        guard let listener = listener.take() else { return }
+        listener.receive(event)
+        listener.flush()
     }
 }

@@ -7,30 +7,43 @@ package import TLS
 
 /// An HTTP/1.1 client for one upstream, made by an `UpstreamThread`.
 ///
-/// A node's proxy uses it for requests to the application beside the node. Connections are used
-/// again.
+/// A node's proxy uses it for requests to the application beside the node. Each loop has its
+/// own connections, and uses them again.
 package final class UpstreamClient: Sendable {
     /// Receives the events of one turn of the client's thread.
     ///
     /// Runs on that thread, and must not block.
     package typealias Listener = @Sendable ([UpstreamEvent]) -> Void
 
-    package let address: UpstreamAddress
-    package let thread: UpstreamThread
-    private let pool: PoolHandle
-    private let counters: UpstreamCounters
-    private let lastRequest = Atomic<UInt64>(0)
+    private static let lastRequest: Atomic<UInt64> = Atomic(0)
 
-    init(
-        address: UpstreamAddress,
-        on thread: UpstreamThread,
-        pool: PoolHandle,
-        counters: UpstreamCounters
-    ) {
-        (self.address, self.thread, self.pool, self.counters) = (address, thread, pool, counters)
+    package let thread: UpstreamThread
+    private let shared: SharedUpstream
+    private let remote: LoopRemote
+
+    init(_ shared: SharedUpstream, on thread: UpstreamThread, _ remote: LoopRemote) {
+        self.shared = shared
+        self.thread = thread
+        self.remote = remote
     }
 
-    /// Sends a request, with the upstream's `Host` if it has none.
+    package var address: UpstreamAddress { shared.settings.address }
+
+    /// Sends a request from the calling loop, over that loop's connections.
+    ///
+    /// No event comes from within this call, or from a call of the result.
+    package func begin(
+        _ request: ClientRequest,
+        on loop: EventLoop,
+        for listener: any UpstreamListener
+    )
+        throws(UpstreamError) -> ActiveRequest
+    {
+        guard let pool = shared.pool(on: loop) else { throw .stopped }
+        return pool.start(request, for: .relay, listener)
+    }
+
+    /// Sends a request from any thread, with the upstream's `Host` if it has none.
     ///
     /// `listener` gets its events until `end` or `failed`.
     @discardableResult
@@ -100,29 +113,56 @@ package final class UpstreamClient: Sendable {
         for purpose: RequestPurpose,
         listener: @escaping Listener
     ) -> UpstreamRequest {
-        let id = lastRequest.add(1, ordering: .relaxed).newValue
-        let accepted = pool.remote.post { [pool] loop in
-            guard let running = pool.pool(on: loop) else { return listener([.failed(.stopped)]) }
-            running.start(id, request, for: purpose, listener)
+        let id: UInt64 = Self.lastRequest.add(1, ordering: .relaxed).newValue
+        let accepted = remote.post { [shared] loop in
+            guard let pool = shared.pool(on: loop) else { return listener([.failed(.stopped)]) }
+            let pools: UpstreamPools = UpstreamPools.of(loop)
+            let batcher = EventBatcher(listener) { pools.remoteRequests[id] = nil }
+            pools.remoteRequests[id] = pool.start(request, for: purpose, batcher)
         }
         if !accepted { listener([.failed(.stopped)]) }
-        return UpstreamRequest(id: id, pool: pool)
+        return UpstreamRequest(id: id, remote: remote)
     }
 
-    /// The upstream's addresses as far as they are known; `loop` is that of the client's thread.
-    package func addresses(on loop: EventLoop) -> [SocketAddress] {
-        pool.pool(on: loop)?.orderedAddresses ?? []
-    }
+    /// The upstream's addresses as far as they are known.
+    package var addresses: [SocketAddress] { shared.addresses }
 
     /// Looks the upstream's name up again, in the background.
-    package func resolveAgain() { pool.post { $0.lookUp() } }
+    package func resolveAgain() {
+        if shared.resolver != nil { shared.post(to: remote) { $0.lookUp() } }
+    }
 
     deinit { stop() }
 
-    package var statistics: UpstreamStatistics { counters.values.withLock { $0 } }
+    package var statistics: UpstreamStatistics { shared.statistics }
 
     /// Fails all requests and closes all connections, in the background.
-    package func stop() { pool.post { $0.stop() } }
+    package func stop() { shared.stop() }
+}
+
+/// Passes the events of a request to a closure, those of one turn together.
+private final class EventBatcher: UpstreamListener {
+    private let listener: UpstreamClient.Listener
+    private let whenOver: () -> Void
+    private var events: [UpstreamEvent] = []
+
+    init(_ listener: @escaping UpstreamClient.Listener, whenOver: @escaping () -> Void) {
+        self.listener = listener
+        self.whenOver = whenOver
+    }
+
+    var takesDirectContent: Bool { false }
+    var directSocket: Int32? { nil }
+
+    func receive(_ event: UpstreamEvent) {
+        events.append(event)
+        switch event {
+        case .end, .failed: whenOver()
+        default: break
+        }
+    }
+
+    func flush() { listener(exchange(&events, with: [])) }
 }
 
 /// Why a request is made.
@@ -155,9 +195,9 @@ package struct UpstreamSettings: Sendable, Equatable {
     package var retries: Bool = true
     /// Who vouches for an upstream that speaks TLS.
     package var trust: ServerTrust?
-    /// Most open connections.
+    /// Most open connections, of all loops together.
     package var connections = 1_024
-    /// Most requests that wait for a connection; further ones fail with `.overloaded`.
+    /// Most requests of one loop that wait for a connection; further ones fail with `.overloaded`.
     package var waiting = 1_024
     /// The longest wait for a connection; after that the request fails with `.overloaded`.
     package var waitingTime: Duration = .seconds(10)
@@ -193,6 +233,8 @@ package enum UpstreamEvent: Equatable, Sendable {
     case head(HTTPStatus, HeaderFields, length: BodyLength?)
     /// The next piece of the body; call `UpstreamRequest.consume(_:)` when it is processed.
     case body([UInt8])
+    /// This many bytes of the body have gone to `UpstreamListener.directSocket`.
+    case passed(Int)
     /// The socket has taken this many more bytes of the request's body, or the upstream does not
     /// want them.
     case taken(Int)
@@ -206,7 +248,7 @@ package enum UpstreamEvent: Equatable, Sendable {
 /// Calls after the end of the request are ignored.
 package struct UpstreamRequest: Sendable {
     let id: UInt64
-    let pool: PoolHandle
+    let remote: LoopRemote
 
     /// Sends more of the request's body, within `UpstreamSettings.writeWindow`.
     package func write(_ content: [UInt8]) {
@@ -223,10 +265,12 @@ package struct UpstreamRequest: Sendable {
     package func consume(_ count: Int) { perform { $0.consume(count) } }
 
     /// Cancels the request and closes its connection; events that are on their way still arrive.
-    package func cancel() { perform { $0.cancel() } }
+    package func cancel() {
+        remote.post { UpstreamPools.of($0).remoteRequests.removeValue(forKey: id)?.cancel() }
+    }
 
     private func perform(_ action: @escaping @Sendable (ActiveRequest) -> Void) {
-        pool.remote.post { loop in pool.pool(on: loop)?.perform(id, action) }
+        remote.post { UpstreamPools.of($0).remoteRequests[id].map(action) }
     }
 }
 
@@ -250,9 +294,4 @@ package struct UpstreamStatistics: Equatable, Sendable {
     package var idle = 0
     /// Requests that wait for a connection.
     package var waiting = 0
-}
-
-/// The numbers that a client's thread changes and other threads read.
-final class UpstreamCounters: Sendable {
-    let values = Mutex(UpstreamStatistics())
 }

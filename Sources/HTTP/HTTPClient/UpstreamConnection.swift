@@ -9,14 +9,12 @@ import TLS
 ///
 /// The upstream is the application beside this node. `UpstreamPool` makes and keeps the
 /// connections.
-final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
+final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     private let socket: StreamSocket
     /// The pool, which keeps the connection until it is closed.
     private let upstream: UpstreamPool
     private var machine: ClientConnection
-    private var exchange: ActiveRequest?
-    /// The index of its address among those of the upstream.
-    let addressIndex: Int
+    private(set) var exchange: ActiveRequest?
     /// Whether the connection, or its TLS handshake, is being made.
     private var isConnecting = true
     private var tls: TLSStream?
@@ -40,16 +38,14 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     /// Takes a socket that is connecting for `exchange`.
     init(
         _ socket: consuming StreamSocket,
-        addressIndex: Int,
         for exchange: ActiveRequest,
         upstream: UpstreamPool
     ) throws(Errno) {
         self.socket = socket
-        self.addressIndex = addressIndex
         self.upstream = upstream
         self.exchange = exchange
-        machine = ClientConnection(limits: upstream.settings.limits, at: upstream.loop.now)
-        connectDeadline = upstream.loop.now + upstream.settings.connectTime
+        machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
+        connectDeadline = upstream.loop.now + upstream.shared.settings.connectTime
         try upstream.loop.register(self.socket.number, for: .write, handler: self)
         watched = .write
         exchange.connection = self
@@ -85,7 +81,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         socket.resetAtClose()
         try? watch([.read, .onChange])
         exchange.report(.taken(0))
-        exchange.deliver()
+        exchange.flush()
     }
 
     private func completeCheck(_ exchange: ActiveRequest) {
@@ -113,10 +109,19 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     func scheduleEndOfTurn() {
         guard !isEndOfTurnScheduled else { return }
         isEndOfTurnScheduled = true
-        upstream.loop.atEndOfTurn { [self] in
-            isEndOfTurnScheduled = false
-            endTurn()
-        }
+        upstream.loop.atEndOfTurn(for: self)
+    }
+
+    func turnEnds() {
+        isEndOfTurnScheduled = false
+        endTurn()
+    }
+
+    var directSocket: Int32? { tls == nil && machine.directRoom > 0 ? socket.number : nil }
+
+    func passedOn(_ count: Int) {
+        machine.passedOn(count, at: now)
+        scheduleEndOfTurn()
     }
 
     func close() {
@@ -141,7 +146,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
             guard isSecured() else { return }
             isConnecting = false
             guard let exchange else { return close() }
-            upstream.connected(self)
+            upstream.shared.prefer(socket.peer)
             begin(exchange)
             return
         }
@@ -151,7 +156,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
                 for: exchange,
                 hasEnded: hasHungUp || hasShutDown
             )
-            return isOver ? completeCheck(exchange) : exchange.deliver()
+            return isOver ? completeCheck(exchange) : exchange.flush()
         }
         if watched?.contains(.read) == true, readiness.contains(.read) || hasHungUp {
             read()
@@ -175,8 +180,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
 
     /// Carries the TLS handshake on, if there is one; returns whether it is complete.
     private func isSecured() -> Bool {
-        guard let trust = upstream.settings.trust,
-            case .tls(let host, _) = upstream.settings.address
+        guard let trust = upstream.shared.settings.trust,
+            case .tls(let host, _) = upstream.shared.settings.address
         else { return true }
         do throws(Errno) {
             if tls == nil { tls = try trust.connect(on: socket.number, to: host) }
@@ -199,20 +204,22 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
     private func giveUpConnecting(_ error: UpstreamError) {
         let exchange = exchange
         close()
-        if let exchange { upstream.notConnected(exchange, error) }
+        if let exchange { upstream.notConnected(exchange, to: socket.peer, error) }
     }
 
     private func read() {
         do {
             if machine.contentAhead >= Self.leastPiece, tls == nil {
+                if try passContent() { return }
                 // A whole window in one turn goes on with one write.
                 while try readContent(), !isHeldBack, machine.contentAhead >= Self.leastPiece {}
             } else {
-                switch try readSocket() {
+                let buffer: UnsafeMutableRawBufferPointer = upstream.buffer
+                switch try tls?.read(into: buffer) ?? socket.read(into: buffer) {
                 case .wouldBlock: break
                 case .bytes(0): machine.receiveEnd()
                 case .bytes(let count):
-                    machine.receive(.init(rebasing: upstream.buffer[..<count]), at: now)
+                    machine.receive(.init(rebasing: buffer[..<count]), at: now)
                 }
             }
         } catch {
@@ -220,9 +227,25 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         }
     }
 
+    /// Moves content straight to the listener's socket; returns whether there was some.
+    private func passContent() throws(Errno) -> Bool {
+        let ahead: Int = machine.contentAhead
+        guard ahead >= Splicer.leastBytes, let exchange, let sink = exchange.listener?.directSocket,
+            let move = try Splicer.of(upstream.loop)?.move(
+                from: socket.number,
+                to: sink,
+                atMost: ahead
+            )
+        else { return false }
+        machine.passed(move.count, at: now)
+        exchange.report(.passed(move.passed))
+        if !move.rest.isEmpty { exchange.report(.body(move.rest)) }
+        return true
+    }
+
     /// Reads content into the array that the listener gets; returns whether more may be there.
     private func readContent() throws -> Bool {
-        let most: Int = min(machine.contentAhead, upstream.settings.largestPiece)
+        let most: Int = min(machine.contentAhead, upstream.shared.settings.largestPiece)
         var transfer = TransferResult.wouldBlock
         let content = try [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
             transfer = try socket.read(into: UnsafeMutableRawBufferPointer(buffer))
@@ -240,23 +263,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         return content.count == most && exchange != nil
     }
 
-    private func readSocket() throws(Errno) -> TransferResult {
-        if let tls { return try tls.read(into: upstream.buffer) }
-        return try socket.read(into: upstream.buffer)
-    }
-
-    private func writeSocket(
-        _ first: UnsafeRawBufferPointer,
-        _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> TransferResult {
-        if let tls { return try tls.write(first, second) }
-        return try socket.write(first, second)
-    }
-
     private func flush() {
         var budget = Self.bytesPerTurn
         while machine.unsentCount > 0, budget > 0 {
-            switch machine.withUnsent({ try? writeSocket($0, $1) }) {
+            switch machine.withUnsent({ try? tls?.write($0, $1) ?? socket.write($0, $1) }) {
             case .bytes(let count):
                 machine.sent(count, at: now)
                 budget -= count
@@ -275,7 +285,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         guard !isClosed, !isConnecting else { return }
         flush()
         drain()
-        exchange?.deliver()
+        exchange?.flush()
         guard !isClosed else { return }
         switch machine.demand.ending {
         case .none: break
@@ -294,10 +304,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         try? socket.shutdownWriting()
     }
 
-    private var isHeldBack: Bool {
-        guard let exchange else { return false }
-        return exchange.unconsumed >= upstream.settings.window
-    }
+    private var isHeldBack: Bool { exchange?.isHeldBack ?? false }
 
     private func drain() {
         while !isClosed {
@@ -318,12 +325,12 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler {
         case .end(let trailers):
             hasServed = true
             self.exchange = nil
-            upstream.complete(exchange, trailers)
             if machine.isIdle, exchange.purpose == .relay, login != .over {
                 upstream.release(self)
             } else {
                 close()
             }
+            upstream.complete(exchange, trailers)
         case .failed(let failure):
             if failure == .closed, machine.hasReceived, !exchange.hasHead {
                 exchange.report(.unfinishedHead)

@@ -5,113 +5,84 @@ import HTTP1
 import Reactor
 import Synchronization
 
-/// The connections and the requests of one upstream, on the `UpstreamThread`.
-///
-/// `UpstreamClient` hands it the requests.
+/// The connections and the requests of one upstream, on one loop.
 final class UpstreamPool {
-    private let number: UInt64
-    private let shared: UpstreamPools
-    let loop: EventLoop
-    let settings: UpstreamSettings
-    private let resolver: UpstreamResolver?
-    private let counters: UpstreamCounters
-    private var addresses: [SocketAddress] = []
-    /// The index of the address that was connected to last.
-    private var preferred = 0
-    private var isLookingUp = false
-    private var exchanges: [UInt64: ActiveRequest] = [:]
-    private var idle: [UpstreamConnection] = [] { didSet { count { $0.idle = idle.count } } }
-    /// Idle connections that wait for the next step of a login, by its owner.
-    private var logins: [String: UpstreamConnection] = [:]
-    private var waiting: [ActiveRequest] = [] {
-        didSet { count { $0.waiting = waiting.count } }
-    }
-    private var crowd: CrowdMemory = CrowdMemory()
-    private var servesSoon = false
-    private var waitingTimer: TimerID?
-    /// Whether the upstream's unix socket has no room for a connection, and is tried again soon.
-    private var isBacklogFull = false
-    private var isStopped = false
-
     /// The pause before a unix socket without room is tried again.
     private static let backlogPause = Duration.milliseconds(5)
 
-    init(
-        _ number: UInt64,
-        among shared: UpstreamPools,
-        on loop: EventLoop,
-        settings: UpstreamSettings,
-        resolver: UpstreamResolver?,
-        counters: UpstreamCounters
-    ) {
-        (self.number, self.shared, self.loop) = (number, shared, loop)
-        self.settings = settings
-        self.resolver = resolver
-        self.counters = counters
+    let shared: SharedUpstream
+    let loop: EventLoop
+    private let pools: UpstreamPools
+
+    private var connections: [ObjectIdentifier: UpstreamConnection] = [:]
+    private var idle: [UpstreamConnection] = []
+    /// Idle connections that wait for the next step of a login, by its owner.
+    private var logins: [String: UpstreamConnection] = [:]
+    private var waiting: [ActiveRequest] = [] {
+        didSet { shared.count { $0.waiting += waiting.count - oldValue.count } }
+    }
+    private var crowd: CrowdMemory = CrowdMemory()
+    private var waitingTimer: TimerID?
+    /// Whether the upstream's unix socket has no room for a connection, and is tried again soon.
+    private var isBacklogFull: Bool = false
+    private var isLookingUp: Bool = false
+    private var isStopped: Bool = false
+
+    init(_ shared: SharedUpstream, among pools: UpstreamPools, on loop: EventLoop) {
+        self.shared = shared
+        self.pools = pools
+        self.loop = loop
     }
 
-    var buffer: UnsafeMutableRawBufferPointer { shared.buffer }
-
-    func begin() {
-        if let address = settings.destination ?? settings.address.literal {
-            addresses = [address]
-        } else {
-            lookUp()
-        }
-    }
+    var buffer: UnsafeMutableRawBufferPointer { pools.buffer }
 
     // MARK: Requests
 
     func start(
-        _ id: UInt64,
         _ request: ClientRequest,
         for purpose: RequestPurpose,
-        _ listener: @escaping UpstreamClient.Listener
-    ) {
+        _ listener: any UpstreamListener
+    )
+        -> ActiveRequest
+    {
         var request = request
         if !request.fields.contains("Host") {
-            request.fields.append("Host", settings.address.authority)
+            request.fields.append("Host", shared.settings.address.authority)
         }
-        let exchange = ActiveRequest(id, request, upstream: self, listener: listener)
-        exchange.purpose = purpose
-        exchanges[id] = exchange
-        count { $0.requests += 1 }
-        guard !isStopped else { return fail(exchange, .stopped) }
-        guard request.isValid else { return fail(exchange, .invalidRequest) }
-        place(exchange)
+        let isValid: Bool = request.isValid
+        let exchange = ActiveRequest(request, for: purpose, upstream: self, listener: listener)
+        shared.requests.add(1, ordering: .relaxed)
+        if isValid { place(exchange) } else { fail(exchange, .invalidRequest) }
+        return exchange
     }
 
-    func perform(_ id: UInt64, _ action: (ActiveRequest) -> Void) {
-        if let exchange = exchanges[id] { action(exchange) }
-    }
-
-    /// Ends `exchange` with a complete response.
+    /// Ends `exchange` with a complete response; its connection is closed or free by now.
     func complete(_ exchange: ActiveRequest, _ trailers: HeaderFields) {
-        exchange.report(.end(trailers: trailers))
-        exchange.connection = nil
-        remove(exchange)
-        count { $0.completed += 1 }
-        exchange.deliver()
+        exchange.end()
+        shared.completed.add(1, ordering: .relaxed)
+        exchange.report(last: .end(trailers: trailers))
     }
 
+    /// The listener hears of it at the end of the turn, because it may be the caller.
     func fail(_ exchange: ActiveRequest, _ error: UpstreamError) {
+        guard !exchange.isOver else { return }
         // The upstream may have carried out the first attempt, whatever keeps the second from it.
-        exchange.report(.failed(exchange.isRetried && !exchange.isSent ? .closed : error))
+        let reported: UpstreamError = exchange.isRetried && !exchange.isSent ? .closed : error
         remove(exchange)
-        count {
+        shared.count {
             $0.failed += 1
             if error == .overloaded { $0.overloaded += 1 }
         }
-        exchange.deliver()
+        loop.atEndOfTurn { exchange.report(last: .failed(reported)) }
     }
 
     /// Forgets `exchange`, and closes the connection that carries it.
     func remove(_ exchange: ActiveRequest) {
-        guard exchanges.removeValue(forKey: exchange.id) != nil else { return }
-        let connection = exchange.connection
+        guard !exchange.isOver else { return }
+        let connection: UpstreamConnection? = exchange.connection
         exchange.end()
         connection?.close()
-        if !waiting.isEmpty { waiting.removeAll { $0 === exchange } }
+        if connection == nil, !waiting.isEmpty { waiting.removeAll { $0 === exchange } }
     }
 
     /// Sends `exchange` again over a new connection, because the upstream may have closed the idle
@@ -120,8 +91,8 @@ final class UpstreamPool {
         exchange.isRetried = true
         exchange.isSent = false
         exchange.connection = nil
-        count { $0.retried += 1 }
-        connect(exchange)
+        shared.count { $0.retried += 1 }
+        if !connect(exchange) { waitAhead(exchange) }
     }
 
     // MARK: Connections
@@ -130,13 +101,9 @@ final class UpstreamPool {
         if let connection = takeLogin(for: exchange.request) {
             connection.begin(exchange)
         } else if exchange.purpose == .relay, let connection = idle.popLast() {
+            shared.idle.subtract(1, ordering: .relaxed)
             connection.begin(exchange)
-        } else if addresses.isEmpty {
-            wait(exchange)
-            lookUp()
-        } else if mayConnect || exchange.purpose != .relay {
-            connect(exchange)
-        } else {
+        } else if exchange.purpose == .relay && !waiting.isEmpty || !connect(exchange) {
             wait(exchange)
         }
     }
@@ -148,113 +115,122 @@ final class UpstreamPool {
         return logins.removeValue(forKey: owner)
     }
 
-    private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) {
-        var last = last
-        while exchange.attempts < addresses.count {
-            let index = (preferred + exchange.attempts) % addresses.count
-            exchange.attempts += 1
-            count { $0.connects += 1 }
+    /// Connects to the next address, or fails the request; returns `false` if it has to wait.
+    private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) -> Bool {
+        let (addresses, isCheck) = (shared.addresses, exchange.purpose != .relay)
+        guard !addresses.isEmpty else {
+            lookUp()
+            return false
+        }
+        var last: UpstreamError? = last
+        for address in addresses where !exchange.tried.contains(address) {
+            guard isCheck || !isBacklogFull, shared.reserve(for: loop.remote, isCheck: isCheck)
+            else {
+                return false
+            }
             do throws(Errno) {
-                let socket = try StreamSocket.connecting(
-                    to: addresses[index],
-                    isHidden: exchange.purpose == .hiddenKnock
-                )
-                _ = try UpstreamConnection(
-                    socket,
-                    addressIndex: index,
-                    for: exchange,
-                    upstream: self
-                )
-                count { $0.open += 1 }
-                crowd.grow(to: openConnections)
-                return
+                try open(address, for: exchange)
+                return true
             } catch {
-                if error == .tryAgain, case .unix = addresses[index] {
-                    return waitForBacklog(exchange)
+                shared.release()
+                if error == .tryAgain, case .unix = address {
+                    pauseForBacklog()
+                    return false
                 }
-                count { $0.connectFailures += 1 }
+                shared.count { $0.connectFailures += 1 }
+                exchange.tried.append(address)
                 last = .unreachable(error.description)
             }
         }
         // The name may have new addresses.
-        if resolver != nil { lookUp() }
+        lookUp()
         fail(exchange, last ?? .unreachable("it has no address"))
+        return true
+    }
+
+    private func open(_ address: SocketAddress, for exchange: ActiveRequest) throws(Errno) {
+        shared.count { $0.connects += 1 }
+        let socket = try StreamSocket.connecting(
+            to: address,
+            isHidden: exchange.purpose == .hiddenKnock
+        )
+        let connection = try UpstreamConnection(socket, for: exchange, upstream: self)
+        connections[ObjectIdentifier(connection)] = connection
+        crowd.grow(to: connections.count)
     }
 
     /// Connects again when the upstream has had time to accept earlier connections.
     ///
     /// A TCP socket is connected in the background, but connect(2) of a non-blocking unix socket
     /// fails with `EAGAIN` while the listener's queue is full.
-    private func waitForBacklog(_ exchange: ActiveRequest) {
-        exchange.attempts = 0
-        waiting.insert(exchange, at: 0)
-        setWaitingTimer()
-        guard !isBacklogFull else { return }
-        isBacklogFull = true
+    private func pauseForBacklog() {
+        guard !exchange(&isBacklogFull, with: true) else { return }
         loop.schedule(at: loop.now + Self.backlogPause) { [weak self] in
-            guard let self else { return }
-            self.isBacklogFull = false
-            self.serve()
+            self?.isBacklogFull = false
+            self?.serve()
         }
     }
 
-    func connected(_ connection: UpstreamConnection) { preferred = connection.addressIndex }
-
-    func notConnected(_ exchange: ActiveRequest, _ error: UpstreamError) {
-        count { $0.connectFailures += 1 }
+    func notConnected(_ exchange: ActiveRequest, to address: SocketAddress, _ error: UpstreamError)
+    {
+        shared.count { $0.connectFailures += 1 }
         exchange.connection = nil
-        connect(exchange, after: error)
+        exchange.tried.append(address)
+        if !connect(exchange, after: error) { waitAhead(exchange) }
     }
 
     /// Uses `connection` for the next request, or keeps it.
     func release(_ connection: UpstreamConnection) {
         if let owner = connection.login.owner {
             logins.updateValue(connection, forKey: owner)?.close()
-            return
+        } else if shared.isWantedElsewhere(than: loop.remote, whichWaits: !waiting.isEmpty) {
+            connection.close()
+        } else if waiting.isEmpty {
+            idle.append(connection)
+            shared.idle.add(1, ordering: .relaxed)
+        } else {
+            connection.begin(waiting.removeFirst())
         }
-        guard waiting.isEmpty else {
-            return connection.begin(waiting.removeFirst())
-        }
-        idle.append(connection)
     }
+
+    /// Closes the connections that no login needs, so that another loop can make one.
+    func closeUnused() { for connection in idle { connection.close() } }
 
     func closeIdle() { for connection in idle + logins.values { connection.close() } }
 
     func closed(_ connection: UpstreamConnection, wasBusy: Bool) {
         if !wasBusy, let index = idle.firstIndex(where: { $0 === connection }) {
             idle.remove(at: index)
+            shared.idle.subtract(1, ordering: .relaxed)
         }
         if let owner = connection.login.owner, logins[owner] === connection { logins[owner] = nil }
-        count { $0.open -= 1 }
-        crowd.shrink(to: openConnections)
-        if !waiting.isEmpty { serveSoon() }
+        connections[ObjectIdentifier(connection)] = nil
+        shared.release()
+        crowd.shrink(to: connections.count)
     }
 
     // MARK: Requests that wait for a connection
 
     private func wait(_ exchange: ActiveRequest) {
-        guard waiting.count < settings.waiting else { return fail(exchange, .overloaded) }
+        guard waiting.count < shared.settings.waiting else { return fail(exchange, .overloaded) }
         waiting.append(exchange)
         setWaitingTimer()
     }
 
-    private func serveSoon() {
-        guard !servesSoon else { return }
-        servesSoon = true
-        loop.atEndOfTurn { [self] in
-            servesSoon = false
-            serve()
-        }
+    /// Lets a request that has had its turn wait before all others.
+    private func waitAhead(_ exchange: ActiveRequest) {
+        waiting.insert(exchange, at: 0)
+        setWaitingTimer()
     }
 
     /// Connects for the oldest waiting requests, as far as the limit allows.
-    private func serve() {
-        while !waiting.isEmpty, !addresses.isEmpty, mayConnect {
-            connect(waiting.removeFirst())
+    func serve() {
+        while !waiting.isEmpty {
+            let next: ActiveRequest = waiting.removeFirst()
+            guard connect(next) else { return waitAhead(next) }
         }
+        shared.stopWaiting(loop.remote)
     }
-
-    private var mayConnect: Bool { !isBacklogFull && openConnections < settings.connections }
 
     private func setWaitingTimer() {
         guard waitingTimer == nil, let first = waiting.first else { return }
@@ -262,7 +238,7 @@ final class UpstreamPool {
             guard let self else { return }
             self.waitingTimer = nil
             while let first = self.waiting.first, first.deadline <= self.loop.now {
-                let isNameless = self.addresses.isEmpty
+                let isNameless = self.shared.addresses.isEmpty
                 self.fail(first, isNameless ? .unreachable("its name is unknown") : .overloaded)
             }
             self.setWaitingTimer()
@@ -271,49 +247,37 @@ final class UpstreamPool {
 
     // MARK: The name
 
-    /// The addresses, beginning with the one that was connected to last.
-    var orderedAddresses: [SocketAddress] {
-        Array(addresses.dropFirst(preferred) + addresses.prefix(preferred))
-    }
-
     func lookUp() {
-        guard let resolver, !isLookingUp, let (host, port) = settings.address.server else {
-            return
-        }
+        guard let resolver = shared.resolver, !isLookingUp,
+            let (host, port) = shared.settings.address.server
+        else { return }
         isLookingUp = true
-        let handle: PoolHandle = PoolHandle(number: number, remote: loop.remote)
-        resolver.resolve(host, port: port) { result in
-            handle.post { $0.found(result) }
+        resolver.resolve(host, port: port) { [shared, remote = loop.remote] result in
+            shared.post(to: remote) { $0.found(result) }
         }
     }
 
     private func found(_ result: Result<[SocketAddress], HostLookup.Failure>) {
         isLookingUp = false
         switch result {
-        case .success(let found):
-            addresses = found
-            preferred = 0
-            serve()
-        case .failure(let failure):
-            // The old addresses may still be right.
-            guard addresses.isEmpty else { return }
+        case .success(let found): shared.found(found)
+        // The old addresses may still be right.
+        case .failure(let failure) where shared.addresses.isEmpty:
             for exchange in waiting { fail(exchange, .unreachable(failure.description)) }
+        case .failure: break
         }
+        serve()
     }
 
-    // MARK: The end, and statistics
+    // MARK: The end
 
     func stop() {
-        guard !isStopped else { return }
-        isStopped = true
-        for exchange in Array(exchanges.values) { fail(exchange, .stopped) }
+        guard !exchange(&isStopped, with: true) else { return }
+        for exchange in waiting + connections.values.compactMap(\.exchange) {
+            fail(exchange, .stopped)
+        }
         closeIdle()
-        shared.pools[number] = nil
-    }
-
-    private var openConnections: Int { counters.values.withLock { $0.open } }
-
-    private func count(_ change: (inout UpstreamStatistics) -> Void) {
-        counters.values.withLock { change(&$0) }
+        shared.stopWaiting(loop.remote)
+        pools.pools[ObjectIdentifier(shared)] = nil
     }
 }

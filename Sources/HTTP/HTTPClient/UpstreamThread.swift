@@ -4,7 +4,7 @@ import Determinism
 package import Reactor
 import Synchronization
 
-/// The thread that all `UpstreamClient`s of a node share.
+/// The thread on which the `UpstreamClient`s of a node run checks, and requests from other threads.
 ///
 /// Unless it is given a loop, it starts one with the first client.
 package final class UpstreamThread: Sendable {
@@ -12,7 +12,6 @@ package final class UpstreamThread: Sendable {
         var remote: LoopRemote?
         var ownsLoop: Bool = true
         var resolver: UpstreamResolver?
-        var lastPool: UInt64 = 0
     }
 
     private let state: Mutex<State> = Mutex(State())
@@ -26,46 +25,27 @@ package final class UpstreamThread: Sendable {
         state.withLock { state in
             guard state.remote == nil else { return }
             (state.remote, state.ownsLoop) = (remote, false)
-            remote.post { $0.host(UpstreamPools()) }
         }
     }
 
     /// Makes a client, whose name is resolved in the background.
     package func client(_ settings: UpstreamSettings) throws(Errno) -> UpstreamClient {
         let hasName: Bool = settings.address.literal == nil
-        let (handle, resolver): (PoolHandle, UpstreamResolver?) = try state.withLock {
+        let (remote, resolver): (LoopRemote, UpstreamResolver?) = try state.withLock {
             state throws(Errno) in
             let remote: LoopRemote =
-                if let running = state.remote { running } else { try Self.start() }
+                if let running = state.remote {
+                    running
+                } else {
+                    try LoopThread.start(name: "upstream") { $0.gathersWakes = true }
+                }
             state.remote = remote
             if hasName, state.resolver == nil { state.resolver = try UpstreamResolver() }
-            state.lastPool += 1
-            return (
-                PoolHandle(number: state.lastPool, remote: remote), hasName ? state.resolver : nil
-            )
+            return (remote, hasName ? state.resolver : nil)
         }
-        let counters: UpstreamCounters = UpstreamCounters()
-        handle.remote.post { loop in
-            guard let shared = loop.guest(UpstreamPools.self) else { return }
-            let pool: UpstreamPool = UpstreamPool(
-                handle.number,
-                among: shared,
-                on: loop,
-                settings: settings,
-                resolver: resolver,
-                counters: counters
-            )
-            shared.pools[handle.number] = pool
-            pool.begin()
-        }
-        return UpstreamClient(address: settings.address, on: self, pool: handle, counters: counters)
-    }
-
-    private static func start() throws(Errno) -> LoopRemote {
-        try LoopThread.start(name: "upstream") { loop in
-            loop.host(UpstreamPools())
-            loop.gathersWakes = true
-        }
+        let client = UpstreamClient(SharedUpstream(settings, resolver: resolver), on: self, remote)
+        if settings.destination == nil { client.resolveAgain() }
+        return client
     }
 
     /// Runs `job` on the thread, which must have a client.
@@ -81,32 +61,6 @@ package final class UpstreamThread: Sendable {
             loop.guest(UpstreamPools.self)?.loopEnds()
             if present.ownsLoop { loop.stop() }
         }
-    }
-}
-
-/// The state of the thread.
-final class UpstreamPools: LoopGuest {
-    var pools: [UInt64: UpstreamPool] = [:]
-    /// The buffer for reads, except of content alone.
-    let buffer: UnsafeMutableRawBufferPointer = .allocate(byteCount: 128 * 1024, alignment: 16)
-
-    deinit { buffer.deallocate() }
-
-    func loopEnds() { for pool in pools.values { pool.stop() } }
-}
-
-/// Reaches one pool from any thread.
-struct PoolHandle: Sendable {
-    let number: UInt64
-    let remote: LoopRemote
-
-    /// The pool; `nil` once it has stopped.
-    func pool(on loop: EventLoop) -> UpstreamPool? {
-        loop.guest(UpstreamPools.self)?.pools[number]
-    }
-
-    func post(_ job: @escaping @Sendable (UpstreamPool) -> Void) {
-        remote.post { loop in pool(on: loop).map(job) }
     }
 }
 

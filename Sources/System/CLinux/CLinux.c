@@ -181,3 +181,13 @@ static _Thread_local void *thread_pointer;
 void clinux_set_thread_pointer(void *pointer) { thread_pointer = pointer; }
 
 void *clinux_thread_pointer(void) { return thread_pointer; }
+
+int clinux_pipe(int ends[], int bytes) {
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) return -1;
+    fcntl(ends[0], F_SETPIPE_SZ, bytes);
+    return 0;
+}
+
+long clinux_splice(int from, int to, long count) {
+    return splice(from, NULL, to, NULL, count, SPLICE_F_NONBLOCK);
+}

@@ -4,7 +4,6 @@ import CLinux
 package import Determinism
 import Glibc
 import HeapModule
-import Synchronization
 
 /// Runs everything that happens on one thread: descriptors, deadlines, and jobs from other threads.
 ///
@@ -30,7 +29,11 @@ package final class EventLoop {
     private var deadlines = Heap<Deadline>()
     private var actions: [UInt64: Action] = [:]
     private var lastTimer: UInt64 = 0
-    private var endOfTurn: [() -> Void] = []
+    private var endOfTurn: [TurnAction] = []
+    /// The storage of the last `endOfTurn`, so that no turn allocates one.
+    private var spareEndOfTurn: [TurnAction] = []
+    var addresses: AddressTable = AddressTable()
+    let wakes: LateWakes = LateWakes()
     private var isStopped = false
 
     private struct Registration {
@@ -41,6 +44,11 @@ package final class EventLoop {
     private enum Action {
         case run(() -> Void)
         case call(any DeadlineHandler)
+    }
+
+    private enum TurnAction {
+        case run(() -> Void)
+        case call(any TurnHandler)
     }
 
     private struct Deadline: Comparable {
@@ -68,6 +76,11 @@ package final class EventLoop {
     }
 
     private static let mailboxToken = UInt64.max
+
+    /// The loop that runs on the calling thread.
+    package static var current: EventLoop? {
+        clinux_thread_pointer().map { Unmanaged.fromOpaque($0).takeUnretainedValue() }
+    }
 
     // MARK: Guests
 
@@ -149,7 +162,10 @@ package final class EventLoop {
     }
 
     /// Runs `action` once, after the other work of this turn and before the loop waits.
-    package func atEndOfTurn(_ action: @escaping () -> Void) { endOfTurn.append(action) }
+    package func atEndOfTurn(_ action: @escaping () -> Void) { endOfTurn.append(.run(action)) }
+
+    /// The same without the allocation of a closure; retains `handler` until then.
+    package func atEndOfTurn(for handler: any TurnHandler) { endOfTurn.append(.call(handler)) }
 
     /// Ends `run()` after this turn.
     package func stop() { isStopped = true }
@@ -157,8 +173,7 @@ package final class EventLoop {
     // MARK: Turns
 
     func run() throws(Errno) {
-        let wakes = LateWakes()
-        if gathersWakes { wakes.begin() }
+        clinux_set_thread_pointer(Unmanaged.passUnretained(self).toOpaque())
         // Actions from before the first turn may be the only ones that ever wake the loop.
         if !isStopped { finishTurn() }
         while !isStopped {
@@ -176,13 +191,15 @@ package final class EventLoop {
             wakes.wake()
             finishTurn()
         }
-        wakes.end()
+        clinux_set_thread_pointer(nil)
+        wakes.wake()
         // Other threads may have queued more since this turn took its jobs.
         for job in remote.refuseJobs() { job(self) }
         for guest in guests { guest.loopEnds() }
         finishTurn()
         guests = []
         resident = nil
+        withExtendedLifetime(exchange(&addresses, with: AddressTable())) {}
         registrations = []
         actions = [:]
         remote.close()
@@ -190,9 +207,16 @@ package final class EventLoop {
 
     private func finishTurn() {
         while !endOfTurn.isEmpty {
-            let actions = endOfTurn
-            endOfTurn.removeAll(keepingCapacity: true)
-            for action in actions { action() }
+            var actions: [TurnAction] = exchange(&spareEndOfTurn, with: [])
+            swap(&actions, &endOfTurn)
+            for action in actions {
+                switch action {
+                case .run(let action): action()
+                case .call(let handler): handler.turnEnds()
+                }
+            }
+            actions.removeAll(keepingCapacity: true)
+            spareEndOfTurn = actions
         }
     }
 
@@ -242,82 +266,12 @@ package protocol DeadlineHandler: AnyObject {
     func deadlineHasCome()
 }
 
+/// Called at the end of the turn in which it was scheduled.
+package protocol TurnHandler: AnyObject {
+    func turnEnds()
+}
+
 /// Identifies a scheduled action, to cancel it.
 package struct TimerID: Hashable, Sendable {
     fileprivate let number: UInt64
-}
-
-/// Starts threads that run an `EventLoop` each.
-package enum LoopThread {
-    /// Starts a thread that creates its loop, calls `body`, and runs the loop until it is stopped.
-    ///
-    /// `body` creates the objects of the loop. `ps -L` shows the first 15 bytes of `name`.
-    package static func start(
-        name: String,
-        _ body: @escaping @Sendable (EventLoop) -> Void
-    ) throws(Errno) -> LoopRemote {
-        let remote = try LoopRemote()
-        let poller = try EventLoop.poller(for: remote)
-        let start = Start(name: name, remote: remote, poller: poller, body: body)
-        let opaque = Unmanaged.passRetained(start).toOpaque()
-        var thread = pthread_t()
-        let code = pthread_create(&thread, nil, { Start.enter($0) }, opaque)
-        guard code == 0 else {
-            Unmanaged<Start>.fromOpaque(opaque).release()
-            throw Errno(code: code)
-        }
-        pthread_detach(thread)
-        return remote
-    }
-
-    /// The argument of a new thread.
-    private final class Start: Sendable {
-        let name: String
-        let remote: LoopRemote
-        let body: @Sendable (EventLoop) -> Void
-        /// Taken by the new thread, because a `Poller` cannot be copied.
-        private let poller: Mutex<Poller?>
-
-        init(
-            name: String,
-            remote: LoopRemote,
-            poller: consuming sending Poller,
-            body: @escaping @Sendable (EventLoop) -> Void
-        ) {
-            self.name = name
-            self.remote = remote
-            self.body = body
-            self.poller = Mutex(poller)
-        }
-
-        static func enter(_ argument: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-            guard let argument else { return nil }
-            Unmanaged<Start>.fromOpaque(argument).takeRetainedValue().run()
-            return nil
-        }
-
-        private func run() {
-            clinux_name_thread(String(name.prefix(15)))
-            blockSignals()
-            guard let poller = poller.withLock({ $0.take() }) else { return }
-            let loop = EventLoop(remote: remote, poller: poller)
-            body(loop)
-            do throws(Errno) {
-                try loop.run()
-            } catch {
-                // epoll_wait can only fail with EBADF, EFAULT or EINVAL here, which are bugs.
-                preconditionFailure("the thread \(name) cannot wait for events: \(error)")
-            }
-        }
-
-        /// Leaves signals to the main thread, except those that a fault of this thread raises.
-        private func blockSignals() {
-            var signals = sigset_t()
-            sigfillset(&signals)
-            for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT] {
-                sigdelset(&signals, fault)
-            }
-            pthread_sigmask(SIG_BLOCK, &signals, nil)
-        }
-    }
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import CLinux
-
 /// The loops that wait, and that the present turn of this thread's loop has given jobs to.
 ///
 /// To wake a thread costs the system more than most jobs take. A loop that is woken for each job
@@ -17,23 +15,12 @@ final class LateWakes {
     private var sleepers: [LoopRemote] = []
     private var jobs = 0
 
-    /// Those of the loop that runs on this thread; `nil` if it wakes others at once.
-    private static var current: LateWakes? {
-        clinux_thread_pointer().map { Unmanaged.fromOpaque($0).takeUnretainedValue() }
-    }
-
     /// Wakes a loop that has a new job which moves this many bytes, now or with others.
     static func wake(_ remote: LoopRemote, toMove bytes: Int) {
-        guard bytes < largeJobBytes, let wakes = current else { return remote.wakeIfWaiting() }
-        wakes.add(remote)
-    }
-
-    /// Collects the wakes of this thread until `end`; the caller keeps this object.
-    func begin() { clinux_set_thread_pointer(Unmanaged.passUnretained(self).toOpaque()) }
-
-    func end() {
-        clinux_set_thread_pointer(nil)
-        wake()
+        guard bytes < largeJobBytes, let loop = EventLoop.current, loop.gathersWakes else {
+            return remote.wakeIfWaiting()
+        }
+        loop.wakes.add(remote)
     }
 
     /// Notes that a loop has a new job, and waits.

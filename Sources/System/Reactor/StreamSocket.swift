@@ -6,7 +6,7 @@ import Glibc
 /// A non-blocking TCP or unix connection.
 ///
 /// Nodes, the HTTP server and the HTTP client use it.
-package struct StreamSocket: ~Copyable {
+package struct StreamSocket: ~Copyable, Sendable {
     package let peer: SocketAddress
     private let descriptor: Descriptor
 

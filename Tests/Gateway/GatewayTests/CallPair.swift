@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Dispatch
 import Messaging
+import Reactor
 import Synchronization
 
 @testable import GatewayTraffic
@@ -10,8 +10,8 @@ import Synchronization
 /// Carries calls between a gateway and a proxy's desk as a lane does: pieces of 64 KiB, 256 KiB of
 /// credit for each body, news in order on one thread; and holds both ends to the rules.
 final class CallPair: Sendable {
-    /// The node's thread.
-    private let thread = DispatchQueue(label: "node")
+    /// The node's traffic thread.
+    private let thread: LoopRemote
     private let desk: ProxyBackend
     let caller: String
     /// Broken rules.
@@ -19,10 +19,13 @@ final class CallPair: Sendable {
     let cancelled = Counted()
     let under = Mutex(0)
 
-    init(_ desk: ProxyBackend, caller: String = "node1") {
+    init(_ desk: ProxyBackend, caller: String = "node1") throws {
+        thread = try LoopThread.start(name: "calls") { _ in }
         self.desk = desk
         self.caller = caller
     }
+
+    deinit { thread.post { $0.stop() } }
 
     private static let credit = 256 * 1024
     private static let piece = 64 * 1024
@@ -59,7 +62,7 @@ final class CallPair: Sendable {
     func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
         let held = Held(call: Call(order.isStreamed, listener))
         if order.body.count > 64 * 1024 - 512 { note("the call carries \(order.body.count)") }
-        thread.async { [self] in
+        thread.post { [self] _ in
             under.withLock { $0 += 1 }
             let incoming = IncomingCall(
                 caller: caller,
@@ -68,13 +71,19 @@ final class CallPair: Sendable {
                 isStreamed: order.isStreamed,
                 budget: order.timeout,
                 handle: CallHandle { action in
-                    self.thread.async { self.act(action, held.call, isCaller: false) }
+                    self.thread.post { _ in self.act(action, held.call, isCaller: false) }
                 }
             )
-            held.call.callee = desk.take(incoming)
+            held.call.callee = ProxyEgress.serve(
+                incoming,
+                order.body,
+                to: .upstream,
+                among: desk,
+                desk.counts
+            )
         }
         return CallHandle { action in
-            self.thread.async { self.act(action, held.call, isCaller: true) }
+            self.thread.post { _ in self.act(action, held.call, isCaller: true) }
         }
     }
 

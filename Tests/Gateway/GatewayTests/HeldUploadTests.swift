@@ -3,6 +3,7 @@
 import HTTP1
 import HTTPServer
 import Logging
+import Reactor
 import Synchronization
 import TestSupport
 import Testing
@@ -10,53 +11,89 @@ import Testing
 @testable import GatewayTraffic
 
 @Suite(.scoped) struct HeldUploadTests {
-    private final class Relay: Sendable {
+    /// An upload on a loop, between a client that does nothing and a request that notes its events.
+    private final class Upload: Sendable {
+        private final class Ends: StreamedClient, StreamedListener {
+            let loop: EventLoop
+            let upload: Upload
+
+            init(_ loop: EventLoop, _ upload: Upload) { (self.loop, self.upload) = (loop, upload) }
+
+            var takesDirectContent: Bool { false }
+            var directSocket: Int32? { nil }
+            func perform(_ action: StreamedExchange.Action) {}
+            func flush() {}
+            func passed(_ count: Int) {}
+            func begin(with client: any StreamedClient) { client.perform(.want(1 << 20)) }
+            func receive(_ event: StreamedEvent) { upload.heard.withLock { $0.append(event) } }
+        }
+
         private let heard = Mutex<[StreamedEvent]>([])
+        private let remote: LoopRemote
         var events: [StreamedEvent] { heard.withLock { $0 } }
 
-        func upload(within budget: HeldUpload.Budget) -> HeldUpload {
-            HeldUpload(from: StreamedExchange { _ in }, within: budget) {
-                outcome in
-                guard case .collected(let upload) = outcome else { return nil }
-                self.heard.withLock { $0.append(.content(upload.content)) }
-                upload.client.perform(.want(1 << 20))
-                return { event in self.heard.withLock { $0.append(event) } }
+        init(within budget: HeldUpload.Budget) throws {
+            remote = try LoopThread.start(name: "upload") { _ in }
+            remote.post { [self] loop in
+                let ends = Ends(loop, self)
+                let upload = HeldUpload(after: [:], within: budget) { outcome in
+                    if case .collected = outcome { ends } else { nil }
+                }
+                loop.resident = upload
+                upload.begin(with: ends)
+            }
+        }
+
+        func receive(_ events: StreamedEvent...) async {
+            await withCheckedContinuation { continuation in
+                remote.post { loop in
+                    for event in events { (loop.resident as? HeldUpload)?.receive(event) }
+                    continuation.resume()
+                }
+            }
+        }
+
+        func end() async {
+            await withCheckedContinuation { continuation in
+                remote.whenClosed { continuation.resume() }
+                remote.post { $0.stop() }
             }
         }
     }
 
     private let disk = SpoolDisk(logger: Logger(label: "") { _ in SwiftLogNoOpLogHandler() })
 
-    @Test func `a request begins when its body is complete, and gives its memory back`() {
+    @Test func `a request begins when its body is complete, and gives its memory back`()
+        async throws
+    {
         let budget = HeldUpload.Budget(memory: 3, disk: disk)
         for _ in 0..<2 {
-            let relay = Relay()
-            let upload = relay.upload(within: budget)
-            for byte: UInt8 in 1...3 { upload.receive(.content([byte])) }
-            #expect(relay.events == [] && budget.isCollecting)
-            upload.receive(.end(trailers: [:]))
-            #expect(relay.events == [.content([1, 2, 3]), .end(trailers: [:])])
+            let upload = try Upload(within: budget)
+            await upload.receive(.content([1]), .content([2]), .content([3]))
+            #expect(upload.events == [] && budget.isCollecting)
+            await upload.receive(.end(trailers: [:]))
+            #expect(upload.events == [.content([1, 2, 3]), .end(trailers: [:])])
             #expect(!budget.isCollecting)
+            await upload.end()
         }
     }
 
-    @Test func `without memory and disk the rest of a body is streamed`() throws {
+    @Test func `without memory and disk the rest of a body is streamed`() async throws {
         disk.set(limit: 2)
-        let relay = Relay()
-        let upload = relay.upload(within: HeldUpload.Budget(memory: 1, disk: disk))
+        let upload = try Upload(within: HeldUpload.Budget(memory: 1, disk: disk))
         let block = [UInt8](repeating: 1, count: SpoolDisk.blockBytes)
-        for piece in [block, [2]] { upload.receive(.content(piece)) }
-        try eventually { relay.events == [.content([]), .content(block), .content([2])] }
-        upload.receive(.end(trailers: [:]))
-        try eventually { relay.events.last == .end(trailers: [:]) }
-        withExtendedLifetime(upload) {}
+        await upload.receive(.content(block), .content([2]))
+        try eventually { upload.events == [.content(block), .content([2])] }
+        await upload.receive(.end(trailers: [:]))
+        try eventually { upload.events.last == .end(trailers: [:]) }
+        await upload.end()
     }
 
-    @Test func `half a body reaches no application`() {
-        let (relay, budget) = (Relay(), HeldUpload.Budget(disk: disk))
-        let upload = relay.upload(within: budget)
-        upload.receive(.content([1]))
-        upload.receive(.left)
-        #expect(relay.events == [] && !budget.isCollecting)
+    @Test func `half a body reaches no application`() async throws {
+        let budget = HeldUpload.Budget(disk: disk)
+        let upload = try Upload(within: budget)
+        await upload.receive(.content([1]), .left)
+        #expect(upload.events == [] && !budget.isCollecting)
+        await upload.end()
     }
 }

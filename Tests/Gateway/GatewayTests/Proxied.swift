@@ -64,7 +64,7 @@ struct Proxied {
     ) async throws {
         var desk = ProxyBackend(settings, of: "node2")
         if let address = settings.upstream { desk = try desk.serving(UpstreamSettings(address)) }
-        let calls = CallPair(desk, caller: caller)
+        let calls = try CallPair(desk, caller: caller)
         let node = ScriptedNode()
         node.script.withLock { script in
             script.snapshot = MemberSnapshot(

@@ -108,7 +108,7 @@ import Testing
             fields.append(nameBytes: "Set-Cookie".utf8, valueBytes: said)
             Self.address.translate(&fields, of: "/")
             let heard = Array("a=".utf8) + value + Array("; Path=/proxy/n%201/".utf8)
-            #expect(fields.first("set-cookie") == heard)
+            #expect(fields.range(of: "set-cookie").map { Array(fields.storage[$0]) } == heard)
         }
     }
 

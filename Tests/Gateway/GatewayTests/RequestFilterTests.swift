@@ -81,7 +81,7 @@ import Wire
         let head = try PublicFront(request, trusting: TrustedProxies()).head(of: request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
         let unfiltered = RelayedRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
-        let admitted = try backend().admit(unfiltered, from: "old").get()
+        let admitted = try backend().admit(unfiltered, from: "old")
         #expect(admitted.request.fields["Upgrade"] == left)
     }
 
@@ -128,7 +128,7 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admit(RelayedRequest(.get, "/a", fields: fields), from: "old").get()
+                .admit(RelayedRequest(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
             #expect(passed(admitted.request.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
@@ -146,7 +146,7 @@ import Wire
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
             let head = RelayedRequest(.get, "/", fields: fields)
-            return try #require(backend.admit(head, from: member).get().request.loginOwner)
+            return try #require(try backend.admit(head, from: member).request.loginOwner)
         }
         #expect(Set(owners).count == clients.count)
     }

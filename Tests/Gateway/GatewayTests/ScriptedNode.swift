@@ -12,7 +12,7 @@ import Synchronization
 
 /// A node that answers as a test says.
 final class ScriptedNode: ClusterNode {
-    var loop: LoopRemote? { nil }
+    var loops: [LoopRemote] { [] }
     typealias SendAnswer = Result<[Delivery], SendError>
 
     struct Script: Sendable {

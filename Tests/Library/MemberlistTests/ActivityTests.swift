@@ -26,8 +26,10 @@ import Testing
         for _ in 0..<2 {
             await withCheckedContinuation { continuation in
                 first.post { node in
-                    node.publishActivity()
-                    continuation.resume()
+                    node.lanes.collectFigures { node in
+                        node.publishActivity()
+                        continuation.resume()
+                    }
                 }
             }
         }

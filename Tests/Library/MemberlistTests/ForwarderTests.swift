@@ -63,8 +63,10 @@ import Testing
         )
         try await eventually("both to wait") { () async in
             await withCheckedContinuation { continuation in
-                first.post { node in
-                    continuation.resume(returning: node.lanes.copiesUnderWay == 2)
+                first.threads.ask {
+                    $0.lanes.copiesUnderWay
+                } then: {
+                    continuation.resume(returning: $0.reduce(0, +) == 2)
                 }
             }
         }

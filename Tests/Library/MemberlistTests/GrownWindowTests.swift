@@ -47,7 +47,7 @@ import Testing
 
     /// Lets the only body look fast and far, and waits until all of it has arrived.
     private func growWindow(at node: Node, consuming bytes: Int) async throws {
-        node.post { node in
+        node.threads.ask { node in
             guard let peer = node.lanes.peers.values.first else { return }
             peer.lane.roundTrip = .seconds(1)
             peer.lane.ours[1]?.receiving.window.notePassed(
@@ -56,10 +56,15 @@ import Testing
                 at: node.lanes.now
             )
             peer.calls[.ours(1)]?.perform(.consume(bytes))
+        } then: { _ in
         }
         try await eventually("the whole reply") { () async in
-            await node.answer(ifStopped: false) { node, answer in
-                answer.fulfil(node.lanes.peers.values.allSatisfy(\.calls.isEmpty))
+            await withCheckedContinuation { continuation in
+                node.threads.ask {
+                    $0.lanes.peers.values.allSatisfy(\.calls.isEmpty)
+                } then: {
+                    continuation.resume(returning: !$0.contains(false))
+                }
             }
         }
     }

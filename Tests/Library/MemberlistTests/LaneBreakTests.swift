@@ -83,7 +83,9 @@ import Wire
         // The lane ends in the turn in which the first message came, before it is confirmed.
         let delegate = TestDelegate(events: { event in
             guard case .received = event else { return }
-            receiver.withLock { $0.take() }?.post { $0.lanes.memberRemoved("first") }
+            receiver.withLock { $0.take() }?.threads.remote(of: "first").postToLanes {
+                $0.lanes.memberRemoved("first")
+            }
         })
         let (first, second, _) = try await Self.pair(receiver: delegate)
         receiver.withLock { $0 = second }

@@ -235,7 +235,7 @@ import Testing
 
     @Test func `a refusal after a response has a released code, and 0.4.0's is understood`() throws
     {
-        let own = RelayRefusal(.broken, "No.", followsResponse: true)
+        let own = RelayRefusal(.broken, "No.", cause: .responseBegun)
         #expect(RelayWriter.refusal(own) == [5, 0, 0, 0, 5, 5] + Array("No. ".utf8))
         let released: [String: Bool] = [
             "The application's response is malformed (fieldsTooLarge).": true,
@@ -245,7 +245,11 @@ import Testing
         for (sentence, followsResponse) in released {
             var reader = RelayReader(.response(isToHead: false))
             reader.receive([5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 5] + sentence.utf8)
-            let expected = RelayRefusal(.broken, sentence, followsResponse: followsResponse)
+            let expected = RelayRefusal(
+                .broken,
+                sentence,
+                cause: followsResponse ? .responseBegun : nil
+            )
             #expect(try reader.next() == .refusal(expected))
         }
     }

@@ -13,6 +13,8 @@ extension NodeSettings {
         settings.bindPort = TestPort.next()
         settings.profile = .local
         settings.label = TestLabel.bytes
+        // The tests of the programs have the default of one.
+        settings.trafficThreads = 3
         return settings
     }
 }

@@ -62,7 +62,7 @@ final class NodeFeatures: Sendable {
         let (feed, journal) = (parts.feed, parts.hooks.journal)
         proxyAdmission = AccessControl(AccessPolicy(forApplicationsOf: settings))
         proxy = parts.proxy
-        if let loop = access.node.loop { proxy?.run(on: loop) }
+        if let loop = access.node.loops.first { proxy?.run(on: loop) }
         proxyCounts = proxy?.counts ?? ProxyCounts()
         metadata = MetadataEditor(access: access, jobTag: parts.jobTag)
         records = RecordDriver(access: access)
@@ -81,6 +81,7 @@ final class NodeFeatures: Sendable {
         streams = proxy?.streams ?? StreamLimit()
         relay = RequestRelay(
             access: access,
+            services: localServices,
             traffic: traffic,
             streams: streams,
             monitor: monitor,
@@ -88,7 +89,7 @@ final class NodeFeatures: Sendable {
             timeout: proxy?.responseTimeout ?? .seconds(65),
             logger: logger
         )
-        forwarder = Forwarder(beside: relay, services: localServices, logger: logger)
+        forwarder = Forwarder(beside: relay, logger: logger)
         sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(

@@ -137,6 +137,12 @@ package final class Roster: Sendable {
 
     package var localName: String { source.snapshot.localName }
 
+    /// Whether this is the node's own name; `==` would also take a name that only looks like it.
+    package func isLocal(_ name: String) -> Bool {
+        let own: String = localName
+        return name == own && name.utf8.elementsEqual(own.utf8)
+    }
+
     /// This node as the other members see it.
     package var localMember: Member? {
         let snapshot = source.snapshot

@@ -31,8 +31,8 @@ package protocol ClusterNode: MemberSource {
     var speaksSerf: Bool { get }
     var latestProbes: LatestProbes { get }
     var routes: LaneRoutes { get }
-    /// The loop on which calls have their events; `nil` for a script.
-    var loop: LoopRemote? { get }
+    /// The traffic threads, on which calls have their events; none for a script.
+    var loops: [LoopRemote] { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
     func finishCalls(within limit: Duration) async

@@ -6,44 +6,69 @@ import HTTPClient
 import Memberlist
 import Messaging
 import Reactor
+import ServiceRouting
 
 /// Connects one call of `pingd.connect` to an application beside this node.
-final class ForwardEgress: ForwardEnd {
+final class ForwardEgress: ForwardEnd, ApplicationUser {
     private let handle: ForwardHandle
     private let call: CallHandle
     private let connections: ForwardedConnections
+    private var address: LoopAddress?
     /// Held until the end, so that a drain waits for the connection.
-    private let request: Application.OpenRequest
-    private let place: StreamPlace
+    private var request: Application.OpenRequest?
+    private var place: StreamPlace?
     /// The addresses of the application that have not been tried.
-    private var addresses: [SocketAddress]
-    private var pump: StreamPump?
+    private var addresses: [SocketAddress] = []
+    private(set) var pump: StreamPump?
     private var timer: TimerID?
     private(set) var member: String?
 
     private var loop: EventLoop { connections.loop }
-    private var backend: ProxyBackend { request.application.backend }
 
-    init(
-        _ handle: ForwardHandle,
-        _ call: CallHandle,
-        as request: Application.OpenRequest,
-        _ place: StreamPlace,
-        among connections: ForwardedConnections
-    ) {
-        (self.handle, self.call, self.connections) = (handle, call, connections)
-        (self.request, self.place) = (request, place)
-        addresses = request.application.backend.upstream?.addresses(on: connections.loop) ?? []
+    /// Takes the events of the call, from any thread.
+    var listener: CallListener { handle.listener() }
+
+    init(_ call: CallHandle, among connections: ForwardedConnections) {
+        self.call = call
+        self.connections = connections
+        handle = ForwardHandle(remote: connections.loop.remote)
     }
 
-    func start() {
+    /// `target` is `nil` for a malformed call.
+    func start(for caller: String, to target: ServiceCall.Target?, _ forwarder: Forwarder) {
         connections.add(self, as: handle)
-        connect(after: .unreachable("its name is unknown"))
+        let address: LoopAddress = loop.admit(self)
+        self.address = address
+        do throws(RelayRefusal) {
+            guard let target else { throw RelayRefusal(.invalidRequest, "The call is malformed.") }
+            let request: Application.OpenRequest = try forwarder.services.admit(
+                caller,
+                to: target,
+                speaksHTTP: false,
+                noticesTo: address
+            )
+            guard !request.application.exceedsConnections,
+                let place = forwarder.streams.admit(.instances(of: target.service.text))
+            else { throw RelayRefusal(.overloaded, "It has too many connections.") }
+            place.becomeEndless()
+            request.becomeStream()
+            self.request = request
+            self.place = place
+            forwarder.counts.forwardsServed.increment()
+            call.perform(.share(target.service.text))
+            addresses = request.application.backend.upstream?.addresses ?? []
+            connect(after: .unreachable("its name is unknown"))
+        } catch {
+            ConnectReply.refused(error).send(by: call)
+            close()
+        }
     }
 
     /// Tries the next address, or refuses the call with the last error.
     private func connect(after last: UpstreamError) {
         closeSocket()
+        guard let request else { return }
+        let backend: ProxyBackend = request.application.backend
         guard !addresses.isEmpty else {
             request.failed(last)
             backend.upstream?.resolveAgain()
@@ -62,7 +87,7 @@ final class ForwardEgress: ForwardEnd {
     }
 
     func ready(_ readiness: Readiness) {
-        guard let pump else { return }
+        guard let pump, let request else { return }
         guard member == nil else { return pump.ready(readiness) }
         if let error = pump.connectError() { return connect(after: .unreachable("\(error)")) }
         timer.take().map(loop.cancel)
@@ -71,15 +96,16 @@ final class ForwardEgress: ForwardEnd {
         ConnectReply.connected.send(by: call)
         pump.ready(readiness)
         pump.start(call) { [self] in if $0 == .complete { close() } else { cancel() } }
-        request.whenDraining { [handle] in
-            handle.post { ($0 as? ForwardEgress)?.pump?.sayFarewell() }
-        }
     }
 
     func receive(_ event: CallEvent, attempt: UInt64) {
         // The caller sends nothing before the reply.
         guard member != nil else { return cancel() }
         pump?.receive(event)
+    }
+
+    func receive(_ notice: Application.Notice) {
+        if notice == .drainBegan { pump?.sayFarewell() } else { cancel() }
     }
 
     func abort(_ code: String) { cancel() }
@@ -89,7 +115,13 @@ final class ForwardEgress: ForwardEnd {
         close()
     }
 
-    private func close() { if connections.remove(handle) { closeSocket() } }
+    private func close() {
+        guard connections.remove(handle) else { return }
+        closeSocket()
+        request = nil
+        place = nil
+        address.take().map(loop.dismiss)
+    }
 
     private func closeSocket() {
         timer.take().map(loop.cancel)

@@ -31,6 +31,8 @@ final class ForwardIngress: ForwardEnd {
     private var current: (attempt: ServiceTraffic.Attempt, call: CallHandle)?
     private var place: StreamPlace?
     private var pump: StreamPump?
+    /// The other end, if the instance is on this host.
+    private weak var localEnd: ForwardEgress?
     private var timer: TimerID?
 
     private var loop: EventLoop { connections.loop }
@@ -88,6 +90,22 @@ final class ForwardIngress: ForwardEnd {
     private func call(_ attempt: ServiceTraffic.Attempt) {
         record.attempts += 1
         record.instance = attempt.instance
+        let listener: CallListener = handle.listener(attempt: attempt.number)
+        let isLocal: Bool = forwarder.access.roster.isLocal(attempt.member)
+        current = (
+            attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
+        )
+        traffic.watch(attempt) { [handle] number, _, isCertain in
+            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
+        }
+        timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
+            interrupt(attempt.number, isCertain: true)
+        }
+    }
+
+    private func callMember(_ attempt: ServiceTraffic.Attempt, _ listener: @escaping CallListener)
+        -> CallHandle
+    {
         var order: CallOrder = CallOrder(
             attempt.member,
             PeerMethod.connect.rawValue,
@@ -96,14 +114,18 @@ final class ForwardIngress: ForwardEnd {
             timeout: nil
         )
         (order.failsFast, order.needsRoute, order.share) = (true, true, attempt.service.text)
-        let listener: CallListener = handle.listener(attempt: attempt.number)
-        current = (attempt, forwarder.access.node.call(order, listener))
-        traffic.watch(attempt) { [handle] number, _, isCertain in
-            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
-        }
-        timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
-            interrupt(attempt.number, isCertain: true)
-        }
+        return forwarder.access.node.call(order, listener)
+    }
+
+    /// Makes the other end on this loop, so that the two pumps can splice their sockets.
+    private func connectHere(_ attempt: ServiceTraffic.Attempt, _ listener: @escaping CallListener)
+        -> CallHandle
+    {
+        let egress = ForwardEgress(.direct(to: listener), among: connections)
+        let target = ServiceCall.Target(service: attempt.service, id: attempt.instance.id)
+        egress.start(for: attempt.member, to: target, forwarder)
+        localEnd = egress
+        return .direct(to: egress.listener)
     }
 
     /// Leaves a member that hangs; without another instance, only if `isCertain`.
@@ -150,6 +172,7 @@ final class ForwardIngress: ForwardEnd {
     private func connected(_ attempt: ServiceTraffic.Attempt, _ call: CallHandle) {
         timer.take().map(loop.cancel)
         member = attempt.member
+        if let other = localEnd?.pump { pump?.pair(with: other) }
         connections.watch(attempt.member)
         traffic.responded(attempt, to: history.target, status: 200)
         place?.becomeEndless()

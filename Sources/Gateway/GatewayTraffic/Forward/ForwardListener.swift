@@ -29,9 +29,9 @@ final class ForwardSocket: Sendable {
     }
 }
 
-/// Accepts the connections of one forward, on the node's loop.
+/// Accepts connections of one forward; all traffic threads do so at the same socket.
 final class ForwardListener: ReadinessHandler {
-    /// Connections of one turn, so that a crowd does not delay the gossip.
+    /// Connections of one turn, so that a crowd does not delay other traffic.
     private static let batch: Int = 64
     /// The pause when the system has no descriptors or memory left.
     private static let pause: Duration = .milliseconds(100)

@@ -35,7 +35,7 @@ struct ForwardHandle: Sendable {
     }
 }
 
-/// The listeners and the open connections of forwards, on the node's loop.
+/// The listeners and the open connections of forwards, on one traffic thread.
 final class ForwardedConnections: LoopGuest {
     /// The time between two looks for members that have died.
     private static let watchInterval: Duration = .milliseconds(500)
@@ -84,6 +84,23 @@ final class ForwardedConnections: LoopGuest {
     func loopEnds() {
         for listener in exchange(&listeners, with: []) { listener.stop() }
         for end in ends.values { end.abort(CallFailure.stopped.code) }
+    }
+}
+
+extension CallHandle {
+    /// One end of a call within this node, whose actions are the events of the other end.
+    static func direct(to listener: @escaping CallListener) -> CallHandle {
+        CallHandle { action in
+            switch action {
+            case .reply(let status, let body, let isStreamed):
+                listener(.reply(status, body: body, isStreamed: isStreamed))
+            case .write(let bytes, let isLast): listener(.body(bytes, isLast: isLast))
+            case .consume(let count): listener(.taken(count))
+            case .stop(let status): listener(.stopped(status))
+            case .cancel: listener(.ended(.cancelled))
+            case .readToEnd, .withdraw, .share: break
+            }
+        }
     }
 }
 

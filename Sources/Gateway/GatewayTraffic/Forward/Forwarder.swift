@@ -4,7 +4,6 @@ import Determinism
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
-import HTTP1
 package import Logging
 package import Memberlist
 import Reactor
@@ -26,25 +25,27 @@ package final class Forwarder: Sendable {
     let monitor: RequestMonitor
     let counts: ProxyCounts
     let start: Instant = MonotonicClock.now
-    private let services: LocalServices
+    let services: LocalServices
     private let logger: Logger
     private let refusals: RepeatedWarning = RepeatedWarning()
     private let plan: Mutex<Plan> = Mutex(Plan())
 
     /// Shares the balancers, limits and counts of `relay`.
-    package init(beside relay: RequestRelay, services: LocalServices, logger: Logger) {
+    package init(beside relay: RequestRelay, logger: Logger) {
         (access, traffic, streams) = (relay.access, relay.traffic, relay.streams)
-        (monitor, counts) = (relay.context.monitor, relay.context.counts)
-        (self.services, self.logger) = (services, logger)
+        (monitor, counts) = (relay.monitor, relay.counts)
+        (self.services, self.logger) = (relay.services, logger)
     }
 
-    private func onLoop(_ job: @escaping @Sendable (ForwardedConnections) -> Void) {
-        access.node.loop?.post { [roster = access.roster] loop in
-            if loop.guest(ForwardedConnections.self) == nil {
-                loop.host(ForwardedConnections(on: loop, roster: roster))
-            }
-            loop.guest(ForwardedConnections.self).map(job)
-        }
+    private func onEachLoop(_ job: @escaping @Sendable (ForwardedConnections) -> Void) {
+        for remote in access.node.loops { remote.post { job(self.connections(on: $0)) } }
+    }
+
+    private func connections(on loop: EventLoop) -> ForwardedConnections {
+        if let connections = loop.guest(ForwardedConnections.self) { return connections }
+        let connections = ForwardedConnections(on: loop, roster: access.roster)
+        loop.host(connections)
+        return connections
     }
 
     // MARK: Connections of clients
@@ -73,7 +74,7 @@ package final class Forwarder: Sendable {
     /// Replaces the forwards, and resets the connections of those that are gone.
     package func adopt(_ next: Plan) {
         let former: Plan = listen(next)
-        onLoop { connections in
+        onEachLoop { connections in
             for case let end as ForwardIngress in connections.ends.values
             where next.sockets[end.forward] == nil {
                 end.abort("forward-removed")
@@ -94,7 +95,7 @@ package final class Forwarder: Sendable {
 
     /// Returns the former plan.
     private func listen(_ next: Plan) -> Plan {
-        onLoop { [self] connections in
+        onEachLoop { [self] connections in
             for listener in connections.listeners { listener.stop() }
             connections.listeners = next.sockets.map {
                 ForwardListener($0, $1, self, among: connections)
@@ -115,32 +116,12 @@ package final class Forwarder: Sendable {
 
     // MARK: Connections of members
 
-    /// Serves the method `pingd.connect` on the node's thread.
+    /// Serves the method `pingd.connect` on the traffic thread of its caller.
     package func take(_ call: IncomingCall) -> CallListener {
-        do throws(ProxyBackend.Refused) {
-            guard call.isStreamed, let wanted = ServiceCall(call.body), let loop = access.node.loop
-            else { throw ProxyBackend.Refused(.invalidRequest, "The call is malformed.") }
-            let request: Application.OpenRequest = try services.admit(
-                call.caller,
-                to: wanted.service,
-                wanted.id,
-                speaksHTTP: false
-            )
-            guard !request.application.exceedsConnections,
-                let place = streams.admit(.instances(of: wanted.service.text))
-            else { throw ProxyBackend.Refused(.overloaded, "It has too many connections.") }
-            place.becomeEndless()
-            counts.forwardsServed.increment()
-            call.handle.perform(.share(wanted.service.text))
-            let handle: ForwardHandle = ForwardHandle(remote: loop)
-            onLoop { ForwardEgress(handle, call.handle, as: request, place, among: $0).start() }
-            let reset: @Sendable () -> Void = { handle.listener()(.ended(.cancelled)) }
-            request.whenDenied(reset)
-            request.streams(until: reset)
-            return handle.listener()
-        } catch {
-            ConnectReply.refused(error.refusal).send(by: call.handle)
-            return { _ in }
-        }
+        guard let loop = EventLoop.current else { preconditionFailure("a call outside a loop") }
+        let target: ServiceCall.Target? = call.isStreamed ? ServiceCall(call.body)?.target : nil
+        let egress = ForwardEgress(call.handle, among: connections(on: loop))
+        egress.start(for: call.caller, to: target, self)
+        return egress.listener
     }
 }

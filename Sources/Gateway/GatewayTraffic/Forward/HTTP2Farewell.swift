@@ -22,7 +22,7 @@ struct HTTP2Farewell {
 
     var isWanted: Bool = false
     /// Whether this is another protocol, or the client has been told.
-    private var isOver: Bool = false
+    private(set) var isOver: Bool = false
     /// Bytes of the preface that the client has sent.
     private var matched: Int = 0
     /// The beginning of the head of the server's next frame.

@@ -19,6 +19,8 @@ final class StreamPump {
 
     /// Bytes that may be read and not yet taken by the lane.
     private static let window: Int = 4 * LaneLimits.pieceBytes
+    /// Splices of one turn, so that other connections get theirs.
+    private static let splicesPerTurn: Int = 4
     /// Pieces below this size are copied, so that they take no more memory than their bytes.
     private static let smallPiece: Int = 16 << 10
     /// How long the last bytes of a failed socket, often an error message, have to get on the lane.
@@ -32,6 +34,10 @@ final class StreamPump {
     private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
     private var hasFailed: Bool = false
     private var farewell: HTTP2Farewell = HTTP2Farewell()
+    /// The pump at the other end of the call, if that is on this loop.
+    private weak var peer: StreamPump?
+    /// Whether the last read was large enough for a splice to pay.
+    private var isBulk: Bool = false
 
     // From the socket to the call.
     private var isReadable: Bool = true
@@ -72,10 +78,16 @@ final class StreamPump {
         if hasFailed { endAfterLastBytes() } else { read() }
     }
 
+    /// Lets large transfers go from socket to socket within the kernel.
+    func pair(with other: StreamPump) {
+        peer = other
+        other.peer = self
+    }
+
     /// Asks the client at the other end of the call to connect again, if its protocol allows that.
     func sayFarewell() {
         farewell.isWanted = true
-        if !hasReadEnd { send([]) }
+        if call != nil, !hasReadEnd { send([]) }
     }
 
     /// Ends all events; the socket closes when the pump is released.
@@ -113,7 +125,14 @@ final class StreamPump {
     }
 
     private func read() {
+        var splices: Int = 0
         while let handle = call?.handle, isReadable, !hasReadEnd, untaken < Self.window {
+            if isBulk, farewell.isOver, let peer, peer.takesSplices {
+                guard untaken == 0 else { return }
+                guard splices < Self.splicesPerTurn else { return readLater() }
+                splices += 1
+                do { if try splice(to: peer) { continue } } catch { return fail() }
+            }
             let piece: [UInt8]?
             do { piece = try socket.read(atMost: LaneLimits.pieceBytes) } catch { return fail() }
             guard let piece else { return isReadable = false }
@@ -125,11 +144,32 @@ final class StreamPump {
                 return endIfComplete()
             }
             isReadable = piece.count == LaneLimits.pieceBytes || isEndWaiting
+            isBulk = piece.count >= Splicer.leastBytes
             bytesRead += piece.count
             let isSmall: Bool = piece.count < Self.smallPiece
             send(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece)
         }
     }
+
+    private var takesSplices: Bool { call != nil && !hasFailed && farewell.isOver }
+
+    /// Returns whether there were bytes; those that `peer` has no room for go over the call.
+    private func splice(to peer: StreamPump) throws(Errno) -> Bool {
+        guard
+            let move = try Splicer.of(loop)?.move(
+                from: socket.number,
+                to: peer.socket.number,
+                atMost: .max
+            )
+        else { return false }
+        isBulk = move.count >= Splicer.leastBytes
+        bytesRead += move.count
+        peer.bytesWritten += move.passed
+        send(move.rest)
+        return true
+    }
+
+    private func readLater() { loop.schedule(at: loop.now) { [weak self] in self?.read() } }
 
     private func send(_ piece: [UInt8]) {
         if let index = farewell.place(inServers: piece) {

@@ -14,17 +14,34 @@ final class Application: Sendable {
         case drained
     }
 
+    /// What the loop of an open request is told.
+    enum Notice: Sendable {
+        /// The client of a forwarded connection should move on, if its protocol allows that.
+        case drainBegan
+        /// A drain waits no longer for WebSockets, event streams and forwarded connections.
+        case streamsEnd
+        /// The caller has lost its right to the application.
+        case denied
+    }
+
+    private struct User: Sendable {
+        let member: String
+        let address: LoopAddress
+
+        func tell(_ notice: Notice) {
+            address.post { ($0 as? any ApplicationUser)?.receive(notice) }
+        }
+    }
+
     private struct State: Sendable {
-        var open: Int = 0
+        var users: Slots<User> = Slots()
+        /// The users whose response has no end of its own, by their slot.
+        var streams: [Int: User] = [:]
         var lastResponse: Instant = MonotonicClock.now
         var isDraining: Bool = false
-        /// What ends each WebSocket, event stream and forwarded connection.
-        var streams: [ObjectIdentifier: @Sendable () -> Void] = [:]
         var streamsEnd: Instant?
-        /// What asks the client of each forwarded connection to move on.
-        var farewells: [ObjectIdentifier: @Sendable () -> Void] = [:]
-        /// Who has made each request, and what cuts it off.
-        var callers: [ObjectIdentifier: (member: String, end: @Sendable () -> Void)] = [:]
+
+        var open: Int { users.count }
     }
 
     let backend: ProxyBackend
@@ -66,9 +83,8 @@ final class Application: Sendable {
     /// Says whether a drain waits for the last request, and when streams are ended for that.
     func setDraining(_ isDraining: Bool, streamsEnd: Instant?) {
         let former: Instant? = state.withLock { state in
-            state.isDraining = isDraining
-            if isDraining {
-                for farewell in exchange(&state.farewells, with: [:]).values { farewell() }
+            if !exchange(&state.isDraining, with: isDraining), isDraining {
+                for user in state.streams.values { user.tell(.drainBegan) }
             }
             return exchange(&state.streamsEnd, with: streamsEnd)
         }
@@ -77,23 +93,18 @@ final class Application: Sendable {
 
     private func endStreams(at time: Instant) {
         backend.upstream?.thread.after(max(.zero, time - MonotonicClock.now)) { [weak self] in
-            let ends: [@Sendable () -> Void]? = self?.state.withLock {
-                $0.streamsEnd == time ? Array(exchange(&$0.streams, with: [:]).values) : []
+            self?.state.withLock { state in
+                guard state.streamsEnd == time else { return }
+                for user in exchange(&state.streams, with: [:]).values { user.tell(.streamsEnd) }
             }
-            for end in ends ?? [] { end() }
         }
     }
 
     /// Cuts off the requests of members that have lost their right.
-    ///
-    /// That runs on the node's thread, so it cannot miss a request that is just being admitted.
-    func endRequests(unless isAllowed: @escaping @Sendable (_ member: String) -> Bool) {
-        guard open > 0 else { return }
-        backend.upstream?.thread.after(.zero) { [self] in
-            let requests = state.withLock { Dictionary(grouping: $0.callers.values, by: \.member) }
-            for (member, group) in requests where !isAllowed(member) {
-                for request in group { request.end() }
-            }
+    func endRequests(unless isAllowed: (_ member: String) -> Bool) {
+        for (member, users) in Dictionary(grouping: state.withLock { $0.users.all }, by: \.member)
+        where !isAllowed(member) {
+            for user in users { user.tell(.denied) }
         }
     }
 
@@ -102,18 +113,21 @@ final class Application: Sendable {
         let application: Application
         let caller: String
 
-        init(of caller: String, at application: Application) {
-            (self.caller, self.application) = (caller, application)
-            application.state.withLock { $0.open += 1 }
+        private let slot: Int
+
+        /// `address` is that of an `ApplicationUser`.
+        init(of caller: String, at application: Application, noticesTo address: LoopAddress) {
+            self.caller = caller
+            self.application = application
+            slot = application.state.withLock {
+                $0.users.insert(User(member: caller, address: address))
+            }
         }
 
         deinit {
-            let identity: ObjectIdentifier = ObjectIdentifier(self)
             let isDrained: Bool = application.state.withLock { state in
-                state.open -= 1
-                state.callers[identity] = nil
-                if !state.streams.isEmpty { state.streams[identity] = nil }
-                if !state.farewells.isEmpty { state.farewells[identity] = nil }
+                state.users.remove(at: slot)
+                if !state.streams.isEmpty { state.streams[slot] = nil }
                 return state.open == 0 && state.isDraining
             }
             if isDrained { application.report(application, .drained) }
@@ -121,26 +135,11 @@ final class Application: Sendable {
 
         func responded() { application.responded() }
 
-        /// Notes what cuts the request off if its caller loses the right to it.
-        func whenDenied(_ end: @escaping @Sendable () -> Void) {
-            application.state.withLock { $0.callers[ObjectIdentifier(self)] = (caller, end) }
-        }
-
-        /// Runs `farewell`, which must not block, when a drain begins or has begun.
-        func whenDraining(_ farewell: @escaping @Sendable () -> Void) {
-            application.state.withLock { state in
-                if state.isDraining {
-                    farewell()
-                } else {
-                    state.farewells[ObjectIdentifier(self)] = farewell
-                }
-            }
-        }
-
-        /// Notes that the response is a stream, which a drain may stop with `end`.
-        func streams(until end: @escaping @Sendable () -> Void) {
+        /// Notes that the response has no end of its own, so that a drain may end it.
+        func becomeStream() {
             let time: Instant? = application.state.withLock { state in
-                state.streams[ObjectIdentifier(self)] = end
+                state.streams[slot] = state.users[slot]
+                if state.isDraining { state.users[slot]?.tell(.drainBegan) }
                 return state.streamsEnd
             }
             if let time { application.endStreams(at: time) }
@@ -150,6 +149,11 @@ final class Application: Sendable {
             if error.isRefusal { application.report(application, .refused(error)) }
         }
     }
+}
+
+/// The object on a loop that has an `Application.OpenRequest`.
+protocol ApplicationUser: AnyObject {
+    func receive(_ notice: Application.Notice)
 }
 
 extension UpstreamError {

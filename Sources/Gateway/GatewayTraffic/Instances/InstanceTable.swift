@@ -9,11 +9,14 @@ import ServiceRouting
 /// The instances of this node, and the rules by which they come, replace each other, and go.
 struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
+    /// What requests need of `services`; a change of a service removes its entry.
+    private var choices: [ServiceName: InstanceChoice] = [:]
     private var expired: ExpiredInstances = ExpiredInstances()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
         set {
+            choices[name.service] = nil
             services[name.service, default: [:]][name.id] = newValue
             if services[name.service]?.isEmpty == true { services[name.service] = nil }
         }
@@ -66,38 +69,15 @@ struct InstanceTable: Sendable {
             != true
     }
 
-    /// Chooses the application for a request to an instance, or to any instance of a service.
-    ///
-    /// The caller hears of a change later than this node, so another instance stands in for one
-    /// that is not healthy. Without one, a failing instance is tried: it may have just recovered.
-    func application(for service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool) -> Application?
+    /// Chooses the application for a request; see `InstanceChoice`.
+    mutating func application(for service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool)
+        -> Application?
     {
+        if let choice = choices[service] { return choice.application(id, speaksHTTP: speaksHTTP) }
         guard let group = services[service] else { return nil }
-        func weight(_ index: Dictionary<InstanceID, LocalInstance>.Index, if state: ServiceState)
-            -> Int
-        {
-            guard group.values[index].state == state,
-                group.values[index].serving.definition.speaksHTTP == speaksHTTP
-            else { return 0 }
-            return group.values[index].serving.definition.weight
-        }
-        let named: Dictionary<InstanceID, LocalInstance>.Index? =
-            id.map(group.index(forKey:)) ?? (group.count == 1 ? group.startIndex : nil)
-        for state in [ServiceState.healthy, .failing(.busy)] {
-            if let named, weight(named, if: state) > 0 {
-                return group.values[named].serving.application
-            }
-            let total: Int = group.indices.reduce(0) { $0 + weight($1, if: state) }
-            var ticket: Int = total > 0 ? .random(in: 0..<total) : 0
-            for index in group.indices {
-                ticket -= weight(index, if: state)
-                if ticket < 0 { return group.values[index].serving.application }
-            }
-        }
-        guard let instance = named.map({ group.values[$0] }), instance.drain == nil,
-            instance.serving.definition.speaksHTTP == speaksHTTP
-        else { return nil }
-        return instance.serving.application
+        let choice = InstanceChoice(among: Array(group.values))
+        choices[service] = choice
+        return choice.application(id, speaksHTTP: speaksHTTP)
     }
 
     /// The ids of expired instances by service, and of failing ones in the last third of the ttl.

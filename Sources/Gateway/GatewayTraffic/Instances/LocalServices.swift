@@ -256,20 +256,27 @@ package final class LocalServices: Sendable {
     // MARK: Requests
 
     /// Chooses the application for a member's request or connection; every route passes here.
-    func admit(_ caller: String, to service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool)
-        throws(ProxyBackend.Refused) -> Application.OpenRequest
-    {
+    func admit(
+        _ caller: String,
+        to target: ServiceCall.Target,
+        speaksHTTP: Bool,
+        noticesTo user: LoopAddress
+    ) throws(RelayRefusal) -> Application.OpenRequest {
+        let service: ServiceName = target.service
         // The request is counted under the lock, so that no drain and no new rule can miss it.
         let (request, access): (Application.OpenRequest?, ServiceAccess?) = state.withLock {
             let chosen: Application? = $0.table.application(
                 for: service,
-                id,
+                target.id,
                 speaksHTTP: speaksHTTP
             )
-            return (chosen.map { Application.OpenRequest(of: caller, at: $0) }, $0.access)
+            return (
+                chosen.map { Application.OpenRequest(of: caller, at: $0, noticesTo: user) },
+                $0.access
+            )
         }
         guard let access else {
-            throw ProxyBackend.Refused(.unreachable, "It is starting; try again.")
+            throw RelayRefusal(.unreachable, "It is starting; try again.")
         }
         guard request != nil || access.rules[service] != nil else { throw absence(of: service) }
         guard access.allows(caller, to: service, speaksHTTP: speaksHTTP, roster) else {
@@ -282,8 +289,8 @@ package final class LocalServices: Sendable {
         return request
     }
 
-    private func absence(of service: ServiceName) -> ProxyBackend.Refused {
-        ProxyBackend.Refused(
+    private func absence(of service: ServiceName) -> RelayRefusal {
+        RelayRefusal(
             service == .upstream ? .noUpstream : .unreachable,
             table.isDraining(service)
                 ? "Its instance of the service is draining; try again."
@@ -292,7 +299,7 @@ package final class LocalServices: Sendable {
     }
 
     private func deny(_ caller: String, by service: ServiceName, _ object: String)
-        -> ProxyBackend.Refused
+        -> RelayRefusal
     {
         proxy?.counts.denied.increment()
         if denials.isDue("\(service) \(caller)") {
@@ -301,10 +308,7 @@ package final class LocalServices: Sendable {
                 metadata: ["member": "\(caller)", "service": "\(service)"]
             )
         }
-        return ProxyBackend.Refused(
-            .notAllowed,
-            "It does not allow this member to reach \(object) \(ServiceAccess.mark)"
-        )
+        return RelayRefusal(forbidding: .member, "It does not allow this member to reach \(object)")
     }
 
     /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.

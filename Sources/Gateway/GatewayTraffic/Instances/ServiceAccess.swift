@@ -10,9 +10,6 @@ import ServiceRouting
 /// A rule protects the application, not only its name. It also binds `--upstream` and other
 /// services at the same address, except those to which the settings give both address and rule.
 struct ServiceAccess: Equatable, Sendable {
-    /// Ends the sentence of a refusal, and tells the caller that another node may allow it.
-    static let mark: String = "(--service-allow)."
-
     let rules: [ServiceName: MemberRule]
     /// The services whose rules bind an application beside that of its own name.
     private var inherited: [ObjectIdentifier: Set<ServiceName>] = [:]

@@ -3,14 +3,22 @@
 import HTTP1
 package import Memberlist
 import Messaging
+import Reactor
 import ServiceRouting
 
 /// The body of the method `pingd.service`: a byte of length, `NAME` or `NAME/ID`, and the frames.
 ///
 /// `pingd.connect` has the same without frames.
 struct ServiceCall {
-    let service: ServiceName
-    let id: InstanceID?
+    /// An instance, or without `id` any instance of a service.
+    struct Target: Sendable {
+        static let upstream: Target = Target(service: .upstream, id: nil)
+
+        let service: ServiceName
+        let id: InstanceID?
+    }
+
+    let target: Target
     let frames: [UInt8]
 
     init?(_ body: [UInt8]) {
@@ -18,8 +26,9 @@ struct ServiceCall {
         let slash: Int? = body[1..<end].firstIndex(of: UInt8(ascii: "/"))
         guard let name = ServiceName(String(decoding: body[1..<(slash ?? end)], as: UTF8.self))
         else { return nil }
-        id = slash.flatMap { InstanceID(String(decoding: body[$0 + 1..<end], as: UTF8.self)) }
-        (service, frames) = (name, Array(body[end...]))
+        let id = slash.flatMap { InstanceID(String(decoding: body[$0 + 1..<end], as: UTF8.self)) }
+        target = Target(service: name, id: id)
+        frames = Array(body[end...])
     }
 
     static func body(for service: ServiceName, _ id: InstanceID?, _ frames: [UInt8]) -> [UInt8] {
@@ -33,52 +42,39 @@ struct ServiceCall {
     }
 }
 
-/// Serves the calls that carry HTTP requests, on the node's thread.
-extension LocalServices {
+/// Serves the calls that carry HTTP requests, on the traffic thread of their caller.
+extension LocalServices: Applications {
     /// Serves the method `pingd.service`.
     package func take(_ call: IncomingCall) -> CallListener {
-        guard let parts = ServiceCall(call.body) else {
-            return refuse(call, RelayRefusal(.unreachable, "It has no such service; try again."))
+        guard let parts = ServiceCall(call.body), let proxy else {
+            let refusal = RelayRefusal(.unreachable, "It has no such service; try again.")
+            call.handle.perform(.reply(.ok, body: RelayWriter.refusal(refusal), isStreamed: false))
+            call.handle.perform(.stop(.cancelled))
+            return { _ in }
         }
-        return relay(call, parts.frames, to: parts.service, parts.id)
+        return ProxyEgress.serve(call, parts.frames, to: parts.target, among: self, proxy.counts)
     }
 
     /// Serves the method `pingd.proxy`.
     package func takeForUpstream(_ call: IncomingCall) -> CallListener {
-        relay(call, call.body, to: .upstream, nil)
-    }
-
-    private func relay(
-        _ call: IncomingCall,
-        _ frames: [UInt8],
-        to service: ServiceName,
-        _ id: InstanceID?
-    )
-        -> CallListener
-    {
-        let request: Application.OpenRequest
-        do { request = try admit(call.caller, to: service, id, speaksHTTP: true) } catch {
-            if error.refusal.code == .noUpstream, let proxy { return proxy.take(call) }
-            return refuse(call, error.refusal)
-        }
-        let egress: ProxyEgress = ProxyEgress(
-            call.handle,
-            of: call.caller,
-            at: request.application.backend,
-            as: request,
-            for: service
+        ProxyEgress.serve(
+            call,
+            call.body,
+            to: .upstream,
+            among: self,
+            proxy?.counts ?? ProxyCounts()
         )
-        request.whenDenied { [weak egress, handle = call.handle] in
-            egress?.receive(.ended(.cancelled))
-            handle.perform(.cancel(.cancelled))
-        }
-        egress.start(frames, isLast: !call.isStreamed)
-        return { egress.receive($0) }
     }
 
-    private func refuse(_ call: IncomingCall, _ refusal: RelayRefusal) -> CallListener {
-        call.handle.perform(.reply(.ok, body: RelayWriter.refusal(refusal), isStreamed: false))
-        call.handle.perform(.stop(.cancelled))
-        return { _ in }
+    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
+        throws(RelayRefusal) -> (ProxyBackend, Application.OpenRequest?)
+    {
+        do {
+            let request = try admit(caller, to: target, speaksHTTP: true, noticesTo: user)
+            return (request.application.backend, request)
+        } catch {
+            guard error.code == .noUpstream, let proxy else { throw error }
+            return (proxy, nil)
+        }
     }
 }

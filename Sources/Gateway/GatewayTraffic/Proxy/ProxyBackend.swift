@@ -4,8 +4,6 @@ package import Counting
 import GatewayAPI
 import HTTP1
 package import HTTPClient
-import Memberlist
-import Messaging
 package import Reactor
 import Synchronization
 package import TLS
@@ -36,12 +34,13 @@ package struct ProxySettings: Sendable, Equatable {
     }
 }
 
-/// Serves calls that carry requests for an application beside this node.
+/// Decides what of a request reaches an application beside this node, and holds its client.
 ///
 /// A node has one without an application, from which `serving` makes one for each.
 package final class ProxyBackend: Sendable {
     /// Fields that the request has from this node, or not at all.
-    private static let replaced: [StaticString] = ["expect", "host", "pingd-login"]
+    private static let replaced: FieldNames = ["expect", "pingd-login"]
+    private static let replacedWithHost: FieldNames = replaced + ["host"]
 
     let settings: ProxySettings
     private let name: String
@@ -74,7 +73,7 @@ package final class ProxyBackend: Sendable {
         var client: UpstreamSettings = application
         client.connectTime = settings.connectTime
         client.limits.headTime = settings.timeout
-        client.window = ProxyIngress.window
+        client.window = TransportLimits.window
         client.largestPiece = RelaySender.largestPiece
         return ProxyBackend(self, for: try thread.client(client))
     }
@@ -82,17 +81,10 @@ package final class ProxyBackend: Sendable {
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
     package var responseTimeout: Duration { settings.timeout + .seconds(5) }
 
-    /// Has the node's loop talk to applications, which spares each request two changes of thread.
+    /// Has a loop of the node run the checks of applications, which spares them a thread.
     package func run(on loop: LoopRemote) { thread.share(loop) }
 
     package func stop() { thread.stop() }
-
-    /// Serves a call on the node's thread; returns the listener for the call's events.
-    func take(_ call: IncomingCall) -> CallListener {
-        let egress = ProxyEgress(call.handle, of: call.caller, at: self)
-        egress.start(call.body, isLast: !call.isStreamed)
-        return { egress.receive($0) }
-    }
 
     /// A request for the application.
     struct Admitted {
@@ -101,36 +93,27 @@ package final class ProxyBackend: Sendable {
         let address: ApplicationAddress?
     }
 
-    /// Returns the request for the application, or why `caller` may not make it.
-    func admit(_ head: RelayedRequest, from caller: String) -> Result<Admitted, Refused> {
+    /// Returns the request for the application, or throws why `caller` may not make it.
+    func admit(_ head: RelayedRequest, from caller: String) throws(RelayRefusal) -> Admitted {
         guard let upstream else {
-            return .failure(
-                Refused(
-                    .noUpstream,
-                    "It has no application; start its pingd with --upstream."
-                )
+            throw refuse(
+                RelayRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
         guard settings.methods.isEmpty || settings.methods.contains(head.method.name) else {
-            return .failure(
-                Refused(
-                    .notAllowed,
-                    "It does not allow the method \(head.method.name) (--proxy-methods)."
+            throw refuse(
+                RelayRefusal(
+                    forbidding: .method,
+                    "It does not allow the method \(head.method.name)"
                 )
             )
         }
         guard let target = allowed(head.target) else {
-            return .failure(Refused(.notAllowed, "It does not allow that path (--proxy-path)."))
+            throw refuse(RelayRefusal(forbidding: .path, "It does not allow that path"))
         }
         // Only a public listener relays `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
-        let publicHost: String? = head.fields["Host"]
-        // Removed here too, because the peer may not have done it.
-        var fields = head.fields.forwardable(except: Self.replaced)
-        RequestFilter(isFromProxy: true, mayChangePath: publicHost == nil && settings.paths.isEmpty)
-            .apply(toHead: &fields)
-        fields.reserve(128)
-        if caller != name, publicHost == nil { fields.append("Via", via) }
+        let isPublic: Bool = head.fields.contains("Host")
         let address = PublicAddress(forwardedIn: head.fields).map {
             ApplicationAddress(
                 authority,
@@ -139,9 +122,22 @@ package final class ProxyBackend: Sendable {
                 keepsHost: settings.keepsHost
             )
         }
+        // The fields are filtered here too, because the peer may not have done it. Those of a
+        // visitor's request then need no change, and so no copy.
+        let keepsHost: Bool =
+            address == nil && head.fields.containsOnce("Host")
+            && !head.fields.contains("Connection")
+        var fields = head.fields.forwardable(
+            except: keepsHost ? Self.replaced : Self.replacedWithHost
+        )
+        RequestFilter(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
+            .apply(toHead: &fields)
+        if !isPublic, caller != name { fields.append("Via", via) }
         address?.translateRequest(&fields)
         if address?.publicAddress.prefix.isEmpty == true { fields.remove("X-Forwarded-Prefix") }
-        fields.append("Host", address?.authority ?? publicHost ?? authority)
+        if !keepsHost {
+            fields.append("Host", address?.authority ?? head.fields["Host"] ?? authority)
+        }
         if head.isUpgrade, let offer = UpgradeOffer(head.fields["Upgrade"]) {
             fields.append("Upgrade", offer.text)
         }
@@ -155,15 +151,12 @@ package final class ProxyBackend: Sendable {
             }
             request.loginOwner = (marks + [caller]).joined(separator: "\n")
         }
-        return .success(Admitted(request: request, upstream: upstream, address: address))
+        return Admitted(request: request, upstream: upstream, address: address)
     }
 
-    struct Refused: Error {
-        let refusal: RelayRefusal
-
-        init(_ code: RelayRefusal.Code, _ sentence: String) {
-            refusal = RelayRefusal(code, sentence)
-        }
+    private func refuse(_ refusal: RelayRefusal) -> RelayRefusal {
+        counts.refused.increment()
+        return refusal
     }
 
     /// Returns the target in the form in which it was checked; `nil` if its path is not allowed.

@@ -13,7 +13,7 @@ package struct ProxyHead: Sendable {
     /// Fields that the relayed request has from this node, or not at all.
     ///
     /// `Forwarded` names the host, and the relayed head has the expectation of its own.
-    private static let replaced: [StaticString] = [
+    private static let replaced: FieldNames = [
         "host", "expect", "http2-settings", "x-forwarded-for", "x-forwarded-host",
         "x-forwarded-proto", "x-forwarded-prefix", "pingd-login",
     ]

@@ -34,7 +34,7 @@ struct PublicAddress: Equatable, Sendable {
     // MARK: Responses
 
     /// The fields in which a response names addresses, and cookies.
-    private static let fields: [StaticString] = [
+    private static let fields: FieldNames = [
         "location", "content-location", "service-worker-allowed", "refresh", "set-cookie",
     ]
 

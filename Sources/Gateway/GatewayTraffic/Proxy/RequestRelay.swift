@@ -7,6 +7,7 @@ import HTTP1
 import HTTPServer
 package import Logging
 import Memberlist
+import Reactor
 import ServiceRouting
 import TextForms
 
@@ -42,13 +43,21 @@ package final class RequestRelay: Sendable {
     }
 
     /// A request that is accepted, and has no instance yet.
-    private struct Order: Sendable {
+    struct Order {
         var head: RelayedRequest
+        /// The fields as the client has sent them, which its trailers must not repeat.
+        let clientFields: HeaderFields
         let key: String?
         let destination: Destination
         let front: any RelayFront
-        var client: StreamedExchange
-        let record: RequestRecord
+    }
+
+    /// Where a request goes first.
+    struct Course {
+        let member: String
+        let place: StreamPlace
+        /// For a request to a service, which may go on to other members.
+        var failover: Failover?
     }
 
     /// The field that tells the instance's node whose login a request is a step of.
@@ -57,7 +66,9 @@ package final class RequestRelay: Sendable {
     let access: NodeAccess
     let traffic: ServiceTraffic
     let streams: StreamLimit
-    let context: ProxyIngress.Context
+    let counts: ProxyCounts
+    let monitor: RequestMonitor
+    let services: LocalServices
     let disk: SpoolDisk
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
@@ -65,6 +76,7 @@ package final class RequestRelay: Sendable {
 
     package init(
         access: NodeAccess,
+        services: LocalServices,
         traffic: ServiceTraffic,
         streams: StreamLimit,
         monitor: RequestMonitor,
@@ -76,13 +88,9 @@ package final class RequestRelay: Sendable {
         self.timeout = timeout
         disk = SpoolDisk(logger: logger)
         uploads = HeldUpload.Budget(disk: disk)
-        context = ProxyIngress.Context(
-            counts: counts,
-            monitor: monitor,
-            routes: access.node.routes,
-            disk: disk,
-            call: access.node.call
-        )
+        self.counts = counts
+        self.monitor = monitor
+        self.services = services
     }
 
     func relay(
@@ -99,41 +107,31 @@ package final class RequestRelay: Sendable {
         do throws(Problem) {
             var head: RelayedRequest = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-            if head.fields.logsInConnection, let connection = client.connection {
+            if head.fields.logsInConnection {
                 // No client can compute this value, because each process hashes with a random key.
-                head.fields.append(Self.loginField, "\(UInt(bitPattern: connection.hashValue))")
+                head.fields.append(
+                    Self.loginField,
+                    "\(UInt(bitPattern: client.connection.hashValue))"
+                )
             }
             let collects: Bool = front.buffersBodies && uploads.collects(head)
             if collects { head.expectsContinue = false }
             let order: Order = Order(
                 head: head,
+                clientFields: request.fields,
                 key: front.key(of: request),
                 destination: destination,
-                front: front,
-                client: client,
-                record: record
+                front: front
             )
-            if collects {
-                let upload: HeldUpload = HeldUpload(from: client, within: uploads) {
-                    self.begin(order, after: $0)
-                }
-                return open(request) { upload.receive($0) }
+            guard collects else {
+                return .attach(timeout: timeout, ProxiedRequest(order, record, of: self))
             }
-            let ingress: ProxyIngress = try begin(order)
-            return open(request) { ingress.receive($0) }
+            let upload = HeldUpload(after: request.fields, within: uploads) { [record] in
+                self.begin(order, record, after: $0)
+            }
+            return .attach(timeout: timeout, upload)
         } catch {
             return refuse(record, error, with: front.response(for: error))
-        }
-    }
-
-    /// Leads the client's events to `listener`, with filtered trailers.
-    private func open(_ request: Request, _ listener: @escaping HeldUpload.Listener)
-        -> StreamedReply
-    {
-        guard request.length == .chunked else { return .open(timeout: timeout, listener) }
-        return .open(timeout: timeout) { [head = request.fields] event in
-            guard case .end(let trailers) = event else { return listener(event) }
-            listener(.end(trailers: RequestFilter.trailers(trailers, after: head)))
         }
     }
 
@@ -144,46 +142,57 @@ package final class RequestRelay: Sendable {
         }
     }
 
-    private func begin(_ order: Order) throws(Problem) -> ProxyIngress {
-        guard let frames = RelayWriter.request(order.head, isWhole: order.head.length == .none)
-        else { throw .proxyHeadTooLarge }
-        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        let ingress: ProxyIngress = ProxyIngress(
-            of: order.head,
-            try course(to: order.destination, order.head, order.key),
-            front: order.front,
-            client: order.client,
-            order.record,
-            context
-        )
-        context.counts.requests.increment()
-        ingress.start(frames)
-        return ingress
-    }
-
-    private func begin(_ order: Order, after upload: HeldUpload.Outcome) -> HeldUpload.Listener? {
-        var record: RequestRecord = order.record
+    private func begin(_ order: Order, _ record: RequestRecord, after upload: HeldUpload.Outcome)
+        -> (any StreamedListener)?
+    {
+        var (order, record): (Order, RequestRecord) = (order, record)
         switch upload {
         case .abandoned(let bytes):
-            (record.error, record.bytesIn) = (RequestRecord.clientLeft, bytes)
+            record.error = RequestRecord.clientLeft
+            record.bytesIn = bytes
             noteFailure(record)
-        case .collected(let upload):
-            var order: Order = order
-            order.client = upload.client
+            return nil
+        case .collected(let length, let wanted):
             // Django takes a body in chunks for an empty one.
-            if let length = upload.length { order.head.length = .known(length) }
-            do throws(Problem) {
-                let ingress: ProxyIngress = try begin(order)
-                ingress.receive(collected: upload.content, wanted: upload.wanted)
-                return { ingress.receive($0) }
-            } catch {
-                let response: Response = order.front.response(for: error)
-                record.bytesIn = upload.length ?? upload.content.count
-                _ = refuse(record, error, with: response)
-                order.client.perform(.respond(response))
-            }
+            if let length { order.head.length = .known(length) }
+            return ProxiedRequest(order, record, wanted: wanted, of: self)
         }
-        return nil
+    }
+
+    /// Begins one attempt: within this loop for an instance on this host, or else over a lane.
+    func transport(
+        of head: RelayedRequest,
+        to member: String,
+        _ attempt: ServiceTraffic.Attempt?,
+        on loop: EventLoop,
+        for listener: any TransportListener
+    ) throws(TransportFailure) -> any RequestTransport {
+        guard access.roster.isLocal(member), services.proxy != nil else {
+            return try LaneTransport(
+                head,
+                to: member,
+                attempt,
+                by: access.node,
+                on: loop,
+                for: listener
+            )
+        }
+        let target = ServiceCall.Target(
+            service: attempt?.service ?? .upstream,
+            id: attempt?.instance.id
+        )
+        do throws(RelayRefusal) {
+            return try ApplicationTransport(
+                head,
+                from: member,
+                to: target,
+                among: services,
+                on: loop,
+                for: listener
+            )
+        } catch {
+            throw .refused(error)
+        }
     }
 
     /// Counts a request that reaches no application, and responds to it.
@@ -197,23 +206,24 @@ package final class RequestRelay: Sendable {
     }
 
     private func noteFailure(_ record: RequestRecord) {
-        context.counts.requests.increment()
-        context.counts.failed.increment()
-        context.monitor.note(record)
+        counts.requests.increment()
+        counts.failed.increment()
+        monitor.note(record)
     }
 
     /// This node is one intermediary, and another member the next.
     private func hops(to destination: Destination) -> UInt32 {
         guard case .member(let name) = destination else { return 2 }
-        return name.utf8.elementsEqual(access.roster.localName.utf8) ? 1 : 2
+        return access.roster.isLocal(name) ? 1 : 2
     }
 
-    private func course(to destination: Destination, _ head: RelayedRequest, _ key: String?)
-        throws(Problem) -> ProxyIngress.Course
-    {
-        switch destination {
+    /// Chooses the first instance.
+    func course(of order: Order) throws(Problem) -> Course {
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        let (head, key) = (order.head, order.key)
+        switch order.destination {
         case .member(let name):
-            return ProxyIngress.Course(member: name, place: try place(at: name))
+            return Course(member: name, place: try place(at: name))
         case .service(let name):
             let key: Ownership? = key.flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
             let service: Service = try service(name, hasKey: key != nil)
@@ -222,7 +232,7 @@ package final class RequestRelay: Sendable {
                 throw .noHealthyInstance(service)
             }
             let failover: Failover = Failover(first, of: traffic, key: key, for: head)
-            return ProxyIngress.Course(member: first.member, place: place, failover: failover)
+            return Course(member: first.member, place: place, failover: failover)
         }
     }
 

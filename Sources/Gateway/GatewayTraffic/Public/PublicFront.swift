@@ -17,15 +17,15 @@ struct PublicFront: RelayFront {
     /// How many entries of `X-Forwarded-For` are searched for the visitor.
     private static let proxyLimit: Int = 16
 
-    private static let replaced: [StaticString] = ["host", "expect", "http2-settings"]
+    private static let replaced: FieldNames = ["host", "expect", "http2-settings"]
     /// Fields that only nodes write.
     ///
     /// With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
-    private static let ofNodes: [StaticString] = [
+    private static let ofNodes: FieldNames = [
         "pingd-", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-forwarded-prefix",
     ]
     /// Fields of a response that can name members, or ports of the application.
-    private static let hidden: [StaticString] = ["pingd-", "via", "alt-svc"]
+    private static let hidden: FieldNames = ["pingd-", "via", "alt-svc"]
 
     let forwardedClient: String?
     private let isFromProxy: Bool

@@ -4,9 +4,9 @@ import Determinism
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import JSONText
 import Reactor
 import ServiceRouting
+import TextForms
 
 /// Writes the lines of the access log (docs/operate/requests.md).
 ///

@@ -50,11 +50,6 @@ struct RequestRecord: Sendable {
 
     mutating func fail(with problem: Problem) {
         error = problem.body.code
-        // Any visitor can ask for a forbidden path; a forbidden member fails all visitors.
-        let isForbidden: Bool = ["(--proxy-methods).", "(--proxy-path)."].contains {
-            problem.body.detail.hasSuffix($0)
-        }
-        if isForbidden { isClientsFault = true }
     }
 
     /// Notes that the application has begun its response, or has accepted a connection.

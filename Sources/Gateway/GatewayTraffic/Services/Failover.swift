@@ -3,13 +3,11 @@
 import GatewayCluster
 import GatewayRequests
 import HTTP1
-import Memberlist
-import Messaging
 import ServiceRouting
 import Synchronization
 import TextForms
 
-/// The way of one request through the instances of a service; `ProxyIngress` keeps it.
+/// The way of one request through the instances of a service; `ProxiedRequest` keeps it.
 struct Failover: Sendable {
     /// The header with which a client keeps its requests at one instance.
     static let keyField: String = "Pingd-Key"
@@ -106,40 +104,5 @@ struct KeptBody: Sendable {
         }
         if content.isEmpty { content = bytes } else { content += bytes }
         return true
-    }
-}
-
-/// What the failures of a relayed request say about whether the application has seen it.
-extension AttemptFailure {
-    init(_ failure: CallFailure) {
-        self =
-            switch failure {
-            case .unknownMember, .memberNotAlive, .notCapable, .unreachable: .notReached
-            case .overloaded: .overloaded
-            case .forgotten, .cancelled: .uncertain
-            case .deadline: .timedOut
-            case .tooLarge, .stopped: .final
-            }
-    }
-
-    init(_ status: LaneStatus) {
-        self =
-            switch status {
-            // A node that is about to leave replies `busy`.
-            case .busy, .unknownMethod: .notReached
-            default: .uncertain
-            }
-    }
-
-    init(_ refusal: RelayRefusal) {
-        self =
-            switch refusal.code {
-            case .noUpstream, .unreachable: .notReached
-            case .overloaded: .overloaded
-            case .broken: refusal.followsResponse ? .badResponse : .broken
-            case .timeout: .timedOut
-            case .notAllowed where refusal.sentence.hasSuffix(ServiceAccess.mark): .notReached
-            case .notAllowed, .invalidRequest: .final
-            }
     }
 }

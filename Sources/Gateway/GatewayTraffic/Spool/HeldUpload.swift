@@ -2,12 +2,13 @@
 
 import HTTP1
 import HTTPServer
+import Reactor
 import Synchronization
 
 /// Collects the body of a request before an instance hears of it: in memory, and then in a `Spool`.
 ///
 /// If room runs short, the request begins at once, and the rest of its body is streamed.
-final class HeldUpload: Sendable {
+final class HeldUpload: StreamedListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         fileprivate let disk: SpoolDisk
@@ -31,34 +32,12 @@ final class HeldUpload: Sendable {
         }
     }
 
-    /// What the relay of the request takes over.
-    struct Handover: Sendable {
-        /// Gives the rest of the body, and takes the response.
-        let client: StreamedExchange
-        /// The body, or its beginning.
-        var content: [UInt8] = []
-        /// Bytes that `client` may send unasked.
-        var wanted: Int = 0
-        /// The length of the whole body, if that can stand for its chunks.
-        var length: Int?
-    }
-
-    enum Outcome: Sendable {
-        case collected(Handover)
+    enum Outcome {
+        /// `length` is that of the whole body, if it can stand for the chunks; `wanted` bytes come
+        /// without being asked for.
+        case collected(length: Int?, wanted: Int)
         /// The client has left or stalled; `after` counts the bytes that it has sent.
         case abandoned(after: Int)
-    }
-
-    typealias Listener = @Sendable (StreamedEvent) -> Void
-
-    private struct State: Sendable {
-        var content: [UInt8] = []
-        var spool: Spool?
-        var received: Int = 0
-        /// Bytes that count against the budget's memory.
-        var charged: Int = 0
-        var whenOver: (@Sendable (Outcome) -> Listener?)?
-        var next: Listener?
     }
 
     /// Bytes of the largest body that stays in memory.
@@ -66,102 +45,142 @@ final class HeldUpload: Sendable {
     /// Bytes that the client is asked for in advance.
     private static let step: Int = 64 << 10
 
-    private let client: StreamedExchange
+    private let head: HeaderFields
     private let budget: Budget
-    private let state: Mutex<State>
+    private var client: (any StreamedClient)?
+    private var address: LoopAddress?
+    private var content: [UInt8] = []
+    private var spool: Spool?
+    private var received: Int = 0
+    /// Bytes that count against the budget's memory.
+    private var charged: Int = 0
+    private var whenOver: ((Outcome) -> (any StreamedListener)?)?
+    private var next: (any StreamedListener)?
 
     /// `whenOver` runs once, and returns the listener for the client's further events.
     init(
-        from client: StreamedExchange,
+        after head: HeaderFields,
         within budget: Budget,
-        whenOver: @escaping @Sendable (Outcome) -> Listener?
+        whenOver: @escaping (Outcome) -> (any StreamedListener)?
     ) {
-        (self.client, self.budget) = (client, budget)
-        state = Mutex(State(whenOver: whenOver))
+        self.head = head
+        self.budget = budget
+        self.whenOver = whenOver
+    }
+
+    /// The body may wait for its application until the request ends.
+    deinit {
+        budget.free.add(charged, ordering: .relaxed)
+        if let address { client?.loop.dismiss(address) }
+    }
+
+    // MARK: StreamedListener
+
+    var directSocket: Int32? { spool == nil ? next?.directSocket : nil }
+
+    func passed(_ count: Int) { next?.passed(count) }
+
+    func begin(with client: any StreamedClient) {
+        self.client = client
         budget.collecting.add(1, ordering: .relaxed)
         client.perform(.want(Self.step))
     }
 
-    /// The body may wait for its application until the request ends.
-    deinit { budget.free.add(state.withLock { $0.charged }, ordering: .relaxed) }
-
     func receive(_ event: StreamedEvent) {
-        state.withLock { state in
-            switch event {
-            case .content(let bytes):
-                state.received += bytes.count
-                if let spool = state.spool { return spool.add(bytes[...]) }
-                if state.whenOver != nil { return keep(bytes, &state) }
-            case .end(let trailers):
-                let hasLength: Bool = trailers == HeaderFields() && state.received > 0
-                handOver(length: hasLength ? state.received : nil, &state)
-                if let spool = state.spool { return spool.close(trailers: trailers) }
-            case .left, .overdue:
-                guard state.whenOver != nil else { break }
-                if event == .overdue { client.perform(.respond(.bare(.requestTimeout))) }
-                end(.abandoned(after: state.received), &state)
-            case .taken: break
-            }
-            state.next?(event)
+        switch event {
+        case .content(let bytes):
+            received += bytes.count
+            if let spool { return spool.add(bytes[...]) }
+            if whenOver != nil { return keep(bytes) }
+        case .end(let trailers):
+            let hasLength: Bool =
+                RequestFilter.trailers(trailers, after: head).isEmpty && received > 0
+            handOver(length: hasLength ? received : nil)
+            if let spool { return spool.close(trailers: trailers) }
+        case .left, .overdue:
+            guard let whenOver = whenOver.take() else { break }
+            if event == .overdue { client?.perform(.respond(.bare(.requestTimeout))) }
+            budget.collecting.subtract(1, ordering: .relaxed)
+            _ = whenOver(.abandoned(after: received))
+        case .taken: break
         }
+        next?.receive(event)
     }
 
-    private func keep(_ bytes: [UInt8], _ state: inout State) {
-        state.content += bytes
-        state.charged += bytes.count
+    // MARK: Collecting
+
+    private func keep(_ bytes: [UInt8]) {
+        guard let client else { return }
+        content += bytes
+        charged += bytes.count
         client.perform(.want(bytes.count))
         let isShort: Bool = budget.free.subtract(bytes.count, ordering: .relaxed).newValue < 0
-        guard isShort || state.received > Self.memoryLimit else { return }
-        guard budget.disk.share > 0 else { return handOver(length: nil, &state) }
-        state.spool = Spool(on: budget.disk) { [weak self] in self?.receive(spooled: $0) }
-        state.spool?.add(exchange(&state.content, with: [])[...])
+        guard isShort || received > Self.memoryLimit else { return }
+        guard budget.disk.share > 0 else { return handOver(length: nil) }
+        // The spool must not keep an upload whose request has ended.
+        let address: LoopAddress = client.loop.admit(WeakUpload(self))
+        self.address = address
+        spool = Spool(on: budget.disk) { event in
+            address.post { ($0 as? WeakUpload)?.upload?.receive(spooled: event) }
+        }
+        spool?.add(exchange(&content, with: [])[...])
         // The disk takes one piece while the next ones arrive.
-        if !isShort { client.perform(.want(ProxyIngress.window)) }
+        if !isShort { client.perform(.want(TransportLimits.window)) }
     }
 
     private func receive(spooled event: Spool.Event) {
-        state.withLock { state in
-            switch event {
-            case .room(let count):
-                // The client has already been asked to follow up what came from memory.
-                let freed: Int = min(count, state.charged)
-                state.charged -= freed
-                budget.free.add(freed, ordering: .relaxed)
-                client.perform(.want(count - freed))
-            case .full: handOver(length: nil, &state)
-            case .content(let bytes): state.next?(.content(bytes))
-            case .end(let trailers): state.next?(.end(trailers: trailers))
-            case .failed: client.perform(.fail)
-            }
+        switch event {
+        case .room(let count):
+            // The client has already been asked to follow up what came from memory.
+            let freed: Int = min(count, charged)
+            charged -= freed
+            budget.free.add(freed, ordering: .relaxed)
+            client?.perform(.want(count - freed))
+        case .full: handOver(length: nil)
+        case .content(let bytes): next?.receive(.content(bytes))
+        case .end(let trailers): next?.receive(.end(trailers: trailers))
+        case .failed: client?.perform(.fail)
         }
     }
 
-    private func handOver(length: Int?, _ state: inout State) {
-        guard state.whenOver != nil else { return }
-        var handover: Handover =
-            state.spool.map { Handover(client: client(through: $0)) }
-            ?? Handover(client: client, content: state.content, wanted: Self.step)
-        handover.length = length
-        end(.collected(handover), &state)
-    }
-
-    /// The client, but with its body from `spool`.
-    private func client(through spool: Spool) -> StreamedExchange {
-        StreamedExchange { [client] actions in
-            client.perform(
-                actions.map { action in
-                    guard case .want(let count) = action else { return action }
-                    spool.want(count)
-                    // Tells the connection that its request still makes progress.
-                    return .want(0)
-                }
-            )
-        }
-    }
-
-    private func end(_ outcome: Outcome, _ state: inout State) {
-        state.content = []
-        state.next = state.whenOver.take()?(outcome)
+    private func handOver(length: Int?) {
+        guard let client, let whenOver = whenOver.take() else { return }
+        let content: [UInt8] = exchange(&self.content, with: [])
+        next = whenOver(
+            .collected(length: length, wanted: spool == nil ? content.count + Self.step : 0)
+        )
+        next?.begin(with: spool.map { SpooledClient(client, $0) } ?? client)
+        if !content.isEmpty { next?.receive(.content(content)) }
         budget.collecting.subtract(1, ordering: .relaxed)
+    }
+}
+
+private final class WeakUpload {
+    private(set) weak var upload: HeldUpload?
+
+    init(_ upload: HeldUpload) { self.upload = upload }
+}
+
+/// A client whose body comes from a spool.
+private final class SpooledClient: StreamedClient {
+    private let client: any StreamedClient
+    private let spool: Spool
+
+    init(_ client: any StreamedClient, _ spool: Spool) {
+        self.client = client
+        self.spool = spool
+    }
+
+    var loop: EventLoop { client.loop }
+    var takesDirectContent: Bool { client.takesDirectContent }
+    var directSocket: Int32? { client.directSocket }
+
+    func flush() { client.flush() }
+
+    func perform(_ action: StreamedExchange.Action) {
+        guard case .want(let count) = action else { return client.perform(action) }
+        spool.want(count)
+        // Tells the connection that its request still makes progress.
+        client.perform(.want(0))
     }
 }

@@ -122,6 +122,8 @@ struct AwaitedMembers: Sendable {
     private var ends: [MemberName: Instant] = [:]
     /// Those that this node pings, since a restarted member may know no other.
     private var sought: [MemberName] = []
+    /// Grows with every change of `ends`.
+    private(set) var version: UInt64 = 0
 
     var isEmpty: Bool { ends.isEmpty }
 
@@ -131,15 +133,16 @@ struct AwaitedMembers: Sendable {
     mutating func insert(_ name: MemberName, until end: Instant, isSought: Bool) {
         remove(name)
         ends[name] = end
+        version += 1
         if isSought { sought.append(name) }
     }
 
     /// Returns whether this node was pinging the member.
     @discardableResult
     mutating func remove(_ name: MemberName) -> Bool {
-        guard !ends.isEmpty, ends.removeValue(forKey: name) != nil,
-            let index = sought.firstIndex(of: name)
-        else { return false }
+        guard !ends.isEmpty, ends.removeValue(forKey: name) != nil else { return false }
+        version += 1
+        guard let index = sought.firstIndex(of: name) else { return false }
         sought.remove(at: index)
         return true
     }

@@ -144,6 +144,19 @@ package struct ClientConnection: ~Copyable, Sendable {
         }
     }
 
+    /// Bytes of the body that the driver may write to the socket itself; see `passedOn`.
+    package var directRoom: Int {
+        guard isBusy, output.isEmpty, case .known(let left) = sending else { return 0 }
+        return left
+    }
+
+    /// The driver has written `count` bytes of `directRoom`.
+    package mutating func passedOn(_ count: Int, at now: Instant) {
+        guard case .known(let left) = sending else { return }
+        sending = count < left ? .known(left - count) : .done
+        sent(0, at: now)
+    }
+
     var isBusy: Bool { failure == nil && (phase == .head || phase == .body) }
 
     private mutating func beginWrite(at now: Instant) {

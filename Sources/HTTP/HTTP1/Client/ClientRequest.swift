@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The head of a request for `ClientConnection` to send.
 package struct ClientRequest: Equatable, Sendable {
     package enum Length: Hashable, Sendable {
@@ -50,36 +52,46 @@ package struct ClientRequest: Equatable, Sendable {
     /// Otherwise they could end the request line, and inject fields.
     package var isValid: Bool {
         if case .known(let count) = length, count < 0 { return false }
-        let name = method.name.utf8
-        return !name.isEmpty && name.allSatisfy(ASCII.isToken) && method != .other("CONNECT")
-            && !target.isEmpty && target.utf8.allSatisfy { $0 > ASCII.space && $0 < ASCII.delete }
+        if case .other(let name) = method {
+            guard !name.isEmpty, name.utf8.allSatisfy(ASCII.isToken), name != "CONNECT" else {
+                return false
+            }
+        }
+        var target: String = target
+        return target.withUTF8 { bytes in
+            !bytes.isEmpty && bytes.allSatisfy { $0 > ASCII.space && $0 < ASCII.delete }
+        }
     }
 
     package var hasNoContent: Bool { length.bytes == 0 }
 
     /// Serializes the head (RFC 9112 §3).
     func appendHead(to output: inout [UInt8]) {
-        output.reserveCapacity(output.count + 128 + target.utf8.count + fields.storage.count)
-        output.append(value: method.name)
-        output.append(ASCII.space)
-        output.append(value: target)
-        output.append(" HTTP/1.1")
-        output.append(fields, except: ReservedFields.inRequest)
-        // These two are for the next hop alone (RFC 9110 §7.8, §10.1.4).
-        switch (fields.contains("TE"), fields.contains("Upgrade")) {
-        case (true, true): output.append("\r\nConnection: TE, Upgrade")
-        case (true, false): output.append("\r\nConnection: TE")
-        case (false, true): output.append("\r\nConnection: Upgrade")
-        case (false, false): break
-        }
-        switch length {
-        case .none:
+        let name: String = method.name
+        let capacity: Int = 96 + name.utf8.count + target.utf8.count + fields.lineBytes
+        ShortText.append(to: &output, capacity: capacity) { text in
+            text.put(value: name)
+            text.put(" ")
+            text.put(value: target)
+            text.put(" HTTP/1.1")
+            text.put(fields, except: ReservedFields.inRequest)
+            // These two are for the next hop alone (RFC 9110 §7.8, §10.1.4).
+            switch (fields.contains("TE"), fields.contains("Upgrade")) {
+            case (true, true): text.put("\r\nConnection: TE, Upgrade")
+            case (true, false): text.put("\r\nConnection: TE")
+            case (false, true): text.put("\r\nConnection: Upgrade")
+            case (false, false): break
+            }
+            switch (length, method) {
             // Servers may expect a length with these methods (RFC 9110 §8.6).
-            if [.post, .put, .patch].contains(method) { output.append(contentLength: 0) }
-        case .known(let count): output.append(contentLength: count)
-        case .chunked: output.append("\r\nTransfer-Encoding: chunked")
+            case (.none, .post), (.none, .put), (.none, .patch), (.known, _):
+                text.put("\r\nContent-Length: ")
+                text.put(digitsOf: UInt64(clamping: length.bytes ?? 0))
+            case (.none, _): break
+            case (.chunked, _): text.put("\r\nTransfer-Encoding: chunked")
+            }
+            text.put("\r\n\r\n")
         }
-        output.append("\r\n\r\n")
     }
 }
 

@@ -48,6 +48,8 @@ package enum ASCII {
     static let tokens = CharacterTable(low: 0x03FF_6CFA_0000_0000, high: 0x57FF_FFFF_C7FF_FFFE)
     static let path = CharacterTable(low: 0x2FFF_FFF2_0000_0000, high: 0x47FF_FFFE_87FF_FFFF)
     static let query = CharacterTable(low: 0xAFFF_FFF2_0000_0000, high: 0x7FFF_FFFF_EFFF_FFFF)
+    /// Letters, digits and the hyphen.
+    static let plainName = CharacterTable(low: 0x03FF_2000_0000_0000, high: 0x07FF_FFFE_07FF_FFFE)
     /// The characters of a host name.
     static let hostName = CharacterTable(low: 0x03FF_6000_0000_0000, high: 0x47FF_FFFE_87FF_FFFE)
     /// The characters of an IPv6 address.
@@ -108,6 +110,42 @@ extension Span<UInt8> {
         return trimmed(start..<comma)
     }
 
+    /// The index of the first control character or tab from `start` on; `end` if there is none.
+    @inline(__always)
+    func firstControl(from start: Int, to end: Int) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var index: Int = start
+        // Eight bytes at once: a subtraction sets the high bit of the first byte that is too small.
+        while index &+ 8 <= end {
+            let word = UInt64(
+                littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self)
+            )
+            let deletes: UInt64 = word ^ (ones &* 0x7F)
+            let found: UInt64 =
+                ((word &- ones &* 0x20) | (deletes &- ones)) & ~word & (ones &* 0x80)
+            if found != 0 { return index &+ found.trailingZeroBitCount / 8 }
+            index &+= 8
+        }
+        while index < end, self[index] >= ASCII.space, self[index] != ASCII.delete { index &+= 1 }
+        return index
+    }
+
+    /// Whether the bytes in `range` may be a method, or the name of a field.
+    func isToken(_ range: Range<Int>) -> Bool {
+        let name: Span<UInt8> = extracting(range)
+        for index in name.indices where !ASCII.isToken(name[index]) { return false }
+        return !name.isEmpty
+    }
+
+    /// Whether the bytes in `range` may be the value of a field.
+    func isFieldValue(_ range: Range<Int>) -> Bool {
+        var index: Int = firstControl(from: range.lowerBound, to: range.upperBound)
+        while index < range.upperBound, self[index] == ASCII.tab {
+            index = firstControl(from: index + 1, to: range.upperBound)
+        }
+        return index == range.upperBound
+    }
+
     func string(_ range: Range<Int>) -> String {
         extracting(range).withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
     }
@@ -137,8 +175,10 @@ struct LineScanner: Equatable, Sendable {
         let stop = min(bytes.count, lineStart + limit + 1)
         var index = scanned
         while index < stop {
-            let byte = bytes[unchecked: index]
-            if byte >= ASCII.space && byte != ASCII.delete || byte == ASCII.tab {
+            index = bytes.firstControl(from: index, to: stop)
+            guard index < stop else { break }
+            let byte = bytes[index]
+            if byte == ASCII.tab {
                 index += 1
                 continue
             }

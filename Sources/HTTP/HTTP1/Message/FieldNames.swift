@@ -1,5 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 
+/// A list of names in lower case; one that ends with a hyphen stands for all that begin with it.
+///
+/// A table of first letters and lengths rules out most fields without a comparison.
+package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
+    private let names: [StaticString]
+    /// For the five low bits of each first byte, one bit for each length that a name may have.
+    private let lengths: [UInt64]
+
+    private init(_ names: [StaticString]) {
+        self.names = names
+        var lengths: [UInt64] = Array(repeating: 0, count: 32)
+        for name in names {
+            let count: Int = name.utf8CodeUnitCount
+            let isPrefix: Bool = name.utf8Start[count - 1] == UInt8(ascii: "-")
+            lengths[Int(name.utf8Start[0] & 31)] |= (isPrefix ? UInt64.max : 1) << min(count, 63)
+        }
+        self.lengths = lengths
+    }
+
+    package convenience init(arrayLiteral names: StaticString...) { self.init(names) }
+
+    package static func + (first: FieldNames, second: FieldNames) -> FieldNames {
+        FieldNames(first.names + second.names)
+    }
+
+    /// The place in the list of the name in `range`; `withAliases` takes an alias for its name.
+    @inline(__always)
+    func index(of range: Range<Int>, in bytes: borrowing Span<UInt8>, withAliases: Bool = false)
+        -> Int?
+    {
+        guard !range.isEmpty,
+            lengths[Int(bytes[range.lowerBound] & 31)] &>> UInt64(min(range.count, 63)) & 1 == 1
+        else { return nil }
+        return search(bytes.extracting(range), withAliases: withAliases)
+    }
+
+    private func search(_ name: borrowing Span<UInt8>, withAliases: Bool) -> Int? {
+        search: for (index, listed) in names.enumerated() {
+            let text = UnsafeBufferPointer(start: listed.utf8Start, count: listed.utf8CodeUnitCount)
+            guard
+                name.count == text.count
+                    || name.count > text.count && text.last == UInt8(ascii: "-")
+            else { continue }
+            for offset in text.indices {
+                let byte: UInt8 = name[offset]
+                guard text[offset] == (withAliases ? Self.folded(byte) : ASCII.lowercased(byte))
+                else { continue search }
+            }
+            return index
+        }
+        return nil
+    }
+
+    /// A letter in lower case, a digit, or else a hyphen.
+    fileprivate static func folded(_ byte: UInt8) -> UInt8 {
+        let lower: UInt8 = ASCII.lowercased(byte)
+        return lower &- 0x61 < 26 || lower &- 0x30 < 10 ? lower : UInt8(ascii: "-")
+    }
+}
+
 /// Compares the names of fields as applications see them, for the filters of a proxy.
 ///
 /// CGI and its successors turn a hyphen into an underscore (RFC 3875 §4.1.18), and PHP does so with
@@ -10,14 +70,12 @@ extension HeaderFields {
     package var hasAliases: Bool { entries.contains(where: isAlias) }
 
     /// Removes the fields called by one of `names`, and their aliases.
-    ///
-    /// `names` are in lower case; one that ends with a hyphen stands for all that begin with it.
-    package mutating func removeAll(like names: [StaticString]) {
+    package mutating func removeAll(like names: FieldNames) {
         removeEntries { $0.isLike(names, $1) }
     }
 
-    /// Removes only the aliases of `names`, which are written as for `removeAll(like:)`.
-    package mutating func removeAliases(of names: [StaticString]) {
+    /// Removes only the aliases of `names`.
+    package mutating func removeAliases(of names: FieldNames) {
         removeEntries { $0.isAlias($1) && $0.isLike(names, $1) }
     }
 
@@ -30,31 +88,21 @@ extension HeaderFields {
     /// Removes the fields that `head` has too, or names in `Connection`, and their aliases.
     package mutating func removeAll(namedIn head: HeaderFields) {
         let names: Set<[UInt8]> = Set(
-            head.entries.map(head.folded) + head.connectionOptions.map { $0.map(Self.folded) }
+            head.entries.map(head.folded) + head.connectionOptions.map { $0.map(FieldNames.folded) }
         )
         removeEntries { names.contains($0.folded($1)) }
     }
 
     private func isAlias(_ entry: Entry) -> Bool {
-        entry.name.contains { Self.folded(storage[$0]) != ASCII.lowercased(storage[$0]) }
+        let name: Span<UInt8> = storage.span.extracting(entry.name)
+        for index in name.indices where !ASCII.plainName.contains(name[index]) { return true }
+        return false
     }
 
-    private func isLike(_ names: [StaticString], _ entry: Entry) -> Bool {
-        names.contains { name in
-            let text = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
-            let excess: Int = entry.name.count - text.count
-            guard excess == 0 || excess > 0 && text.last == UInt8(ascii: "-") else { return false }
-            return text.indices.allSatisfy {
-                text[$0] == Self.folded(storage[entry.name.lowerBound + $0])
-            }
-        }
+    @inline(__always)
+    private func isLike(_ names: FieldNames, _ entry: Entry) -> Bool {
+        names.index(of: entry.name, in: storage.span, withAliases: true) != nil
     }
 
-    private func folded(_ entry: Entry) -> [UInt8] { storage[entry.name].map(Self.folded) }
-
-    /// A letter in lower case, a digit, or else a hyphen.
-    private static func folded(_ byte: UInt8) -> UInt8 {
-        let lower: UInt8 = ASCII.lowercased(byte)
-        return lower &- 0x61 < 26 || lower &- 0x30 < 10 ? lower : UInt8(ascii: "-")
-    }
+    private func folded(_ entry: Entry) -> [UInt8] { storage[entry.name].map(FieldNames.folded) }
 }

@@ -11,16 +11,24 @@ package struct HeaderFields: Sendable {
         private var nameCount: UInt32
         private var valueStart: UInt32
         private var valueCount: UInt32
+        /// Whether a parser has found the name a token, and no control character in the value.
+        let isChecked: Bool
 
-        init(name: Range<Int>, value: Range<Int>) {
+        init(name: Range<Int>, value: Range<Int>, isChecked: Bool = false) {
+            self.isChecked = isChecked
             nameStart = UInt32(name.lowerBound)
             nameCount = UInt32(name.count)
             valueStart = UInt32(value.lowerBound)
             valueCount = UInt32(value.count)
         }
 
-        var name: Range<Int> { Int(nameStart)..<Int(nameStart) + Int(nameCount) }
-        var value: Range<Int> { Int(valueStart)..<Int(valueStart) + Int(valueCount) }
+        var name: Range<Int> {
+            Range(uncheckedBounds: (Int(nameStart), Int(nameStart) &+ Int(nameCount)))
+        }
+
+        var value: Range<Int> {
+            Range(uncheckedBounds: (Int(valueStart), Int(valueStart) &+ Int(valueCount)))
+        }
     }
 
     /// The bytes of all names and values, possibly with other bytes between them.
@@ -43,15 +51,29 @@ package struct HeaderFields: Sendable {
 
     /// The value of the first field called `name`, in which invalid UTF-8 becomes U+FFFD.
     package subscript(_ name: String) -> String? {
-        guard let entry = entries.first(where: { has($0, name) }) else { return nil }
-        return string(entry.value)
+        index(of: name).map { string(entries[$0].value) }
     }
 
     package func values(of name: String) -> [String] {
-        entries.lazy.filter { has($0, name) }.map { string($0.value) }
+        guard let first = index(of: name) else { return [] }
+        return entries[first...].lazy.filter { has($0, name) }.map { string($0.value) }
     }
 
-    package func contains(_ name: String) -> Bool { entries.contains { has($0, name) } }
+    package func contains(_ name: String) -> Bool { index(of: name) != nil }
+
+    /// Whether there is exactly one field called `name`.
+    package func containsOnce(_ name: String) -> Bool {
+        index(of: name).map { index(of: name, from: $0 + 1) == nil } ?? false
+    }
+
+    /// Compares lengths first, because most searches find nothing.
+    private func index(of name: String, from start: Int = 0) -> Int? {
+        let length: Int = name.utf8.count
+        for index in start..<entries.count where entries[index].name.count == length {
+            if has(entries[index], name) { return index }
+        }
+        return nil
+    }
 
     /// Whether there is a `Connection: close`.
     var asksToClose: Bool {
@@ -59,7 +81,8 @@ package struct HeaderFields: Sendable {
     }
 
     package mutating func append(_ name: String, _ value: String) {
-        append(nameBytes: name.utf8, valueBytes: value.utf8)
+        var (name, value): (String, String) = (name, value)
+        name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
     }
 
     /// Makes room for fields with so many bytes, so that they are appended without further copies.
@@ -123,13 +146,12 @@ package struct HeaderFields: Sendable {
     ///   - names: the names of the fields.
     ///   - change: gets the place of the name in `names`, and the value.
     package mutating func change(
-        _ names: [StaticString],
+        _ names: FieldNames,
         _ change: (_ name: Int, _ value: String) -> String
     ) {
         for index in entries.indices {
             let entry = entries[index]
-            let name = names.firstIndex { storage.span.holdsIgnoringCase($0, at: entry.name) }
-            guard let name else { continue }
+            guard let name = names.index(of: entry.name, in: storage.span) else { continue }
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
@@ -157,14 +179,18 @@ package struct HeaderFields: Sendable {
     }
 
     private func has(_ entry: Entry, _ name: String) -> Bool {
-        let wanted = name.utf8
-        guard entry.name.count == wanted.count else { return false }
-        var index = entry.name.lowerBound
-        for byte in wanted {
-            guard ASCII.lowercased(storage[index]) == ASCII.lowercased(byte) else { return false }
-            index += 1
+        var name: String = name
+        return name.withUTF8 { wanted in
+            guard entry.name.count == wanted.count else { return false }
+            let own: Span<UInt8> = storage.span.extracting(entry.name)
+            for index in own.indices
+            where own[index] != wanted[index]
+                && ASCII.lowercased(own[index]) != ASCII.lowercased(wanted[index])
+            {
+                return false
+            }
+            return true
         }
-        return true
     }
 }
 
@@ -226,7 +252,7 @@ struct FieldSection: Equatable, Sendable {
     func room(_ limits: HTTPLimits) -> Int { max(0, limits.fieldBytes - byteCount) }
 
     /// Reserves room for the fields of most heads.
-    mutating func reserve() { entries.reserveCapacity(8) }
+    mutating func reserve() { entries.reserveCapacity(16) }
 
     /// Parses the line in `range`, which must not be empty.
     mutating func add(
@@ -240,7 +266,7 @@ struct FieldSection: Equatable, Sendable {
             throw .fieldsTooLarge(limit: limits.fieldBytes)
         }
         let field = try FieldLine(bytes, range)
-        entries.append(HeaderFields.Entry(name: field.name, value: field.value))
+        entries.append(HeaderFields.Entry(name: field.name, value: field.value, isChecked: true))
         return field
     }
 }

@@ -267,31 +267,13 @@ struct RelayCursor {
             let valueCount = Int(try number(2))
             let name = try take(nameCount)
             let value = try take(valueCount)
-            guard isName(name), isValue(value) else { throw .invalid }
-            entries.append(HeaderFields.Entry(name: name, value: value))
+            guard bytes.span.isToken(name), bytes.span.isFieldValue(value) else { throw .invalid }
+            entries.append(HeaderFields.Entry(name: name, value: value, isChecked: true))
         }
         return HeaderFields(storage: bytes, entries: entries)
     }
 
     func finish() throws(RelayFault) {
         guard index == end else { throw .malformed }
-    }
-
-    private func isName(_ range: Range<Int>) -> Bool {
-        guard !range.isEmpty else { return false }
-        let span = bytes.span
-        for index in range where !ASCII.isToken(span[index]) { return false }
-        return true
-    }
-
-    private func isValue(_ range: Range<Int>) -> Bool {
-        let span = bytes.span
-        for index in range {
-            let byte = span[index]
-            guard byte >= ASCII.space && byte != ASCII.delete || byte == ASCII.tab else {
-                return false
-            }
-        }
-        return true
     }
 }

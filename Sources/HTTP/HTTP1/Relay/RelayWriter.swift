@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Serializes an HTTP message into frames.
 ///
 /// The proxy of `Gateway` uses it at both ends of a call.
@@ -124,21 +126,26 @@ package enum RelayWriter {
     ) -> Bool {
         guard fields.count <= min(limits.fields, 0xFFFF) else { return false }
         append(UInt64(fields.count), bytes: 2, to: &frame)
-        return fields.storage.withUnsafeBufferPointer { storage in
+        let (storage, count) = (fields.storage.span, fields.contentBytes + 4 * fields.count)
+        guard frame.count - overhead + count <= limits.headBytes,
+            fields.entries.allSatisfy({ $0.name.count <= 0xFFFF && $0.value.count <= 0xFFFF })
+        else { return false }
+        ShortText.append(to: &frame, capacity: count) { text in
             for entry in fields.entries {
-                let (name, value) = (entry.name, entry.value)
-                guard name.count <= 0xFFFF, value.count <= 0xFFFF else { return false }
-                append(UInt64(name.count) << 16 | UInt64(value.count), bytes: 4, to: &frame)
-                frame.append(contentsOf: UnsafeBufferPointer(rebasing: storage[name]))
-                frame.append(contentsOf: UnsafeBufferPointer(rebasing: storage[value]))
+                for length in [entry.name.count, entry.value.count] {
+                    text.put(byte: UInt8(length >> 8))
+                    text.put(byte: UInt8(length & 0xFF))
+                }
+                text.put(storage, entry.name)
+                text.put(storage, entry.value)
             }
-            return frame.count - overhead <= limits.headBytes
         }
+        return true
     }
 
     private static func append(_ number: UInt64, bytes: Int, to body: inout [UInt8]) {
-        for index in (0..<bytes).reversed() {
-            body.append(UInt8(truncatingIfNeeded: number >> (8 * UInt64(index))))
+        withUnsafeBytes(of: number.bigEndian) { whole in
+            body.append(contentsOf: UnsafeRawBufferPointer(rebasing: whole[(8 - bytes)...]))
         }
     }
 }

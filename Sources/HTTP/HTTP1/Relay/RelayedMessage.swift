@@ -56,106 +56,49 @@ package struct RelayedResponse: Equatable, Sendable {
     }
 }
 
-/// Why the remote node responds in place of its upstream application.
-package struct RelayRefusal: Equatable, Sendable {
-    package enum Code: UInt8, CaseIterable, Sendable {
-        /// The node has no upstream.
-        case noUpstream = 1
-        /// The node does not allow the method or the path.
-        case notAllowed = 2
-        /// The connection to the upstream failed.
-        case unreachable = 3
-        case timeout = 4
-        /// The upstream's response is malformed or incomplete.
-        case broken = 5
-        /// The node relays too many requests.
-        case overloaded = 6
-        /// The request cannot be sent in HTTP/1.1.
-        case invalidRequest = 7
+extension HeaderFields {
+    /// The range of the value of the first field called `name`, which is in lower case.
+    func range(of name: StaticString) -> Range<Int>? {
+        let span = storage.span
+        return entries.first { span.holdsIgnoringCase(name, at: $0.name) }?.value
     }
 
-    package let code: Code
-    /// The explanation, of at most `sentenceBytes`.
-    package let sentence: String
-    /// Whether the application had begun a response, so that the request must not be repeated.
-    ///
-    /// Only a refusal with the code `broken` says so.
-    package let followsResponse: Bool
-
-    package static let sentenceBytes = 1_024
-
-    /// Cuts a longer sentence behind a whole character.
-    package init(_ code: Code, _ sentence: String, followsResponse: Bool = false) {
-        self.code = code
-        self.followsResponse = followsResponse && code == .broken
-        var bytes = 0
-        let kept = sentence.prefix {
-            bytes += $0.utf8.count
-            return bytes <= Self.sentenceBytes
-        }
-        self.sentence = String(kept)
-    }
-}
-
-/// The bytes of a refusal after its code.
-extension RelayRefusal {
-    /// The last byte if `followsResponse`.
-    ///
-    /// Releases up to 0.4.0 reject another code, and take this byte for a part of the sentence.
-    private static let responseMark: UInt8 = ASCII.space
-    /// How those releases begin the sentences of responses that they refuse.
-    private static let releasedBeginnings: [String] = [
-        "The application's response is malformed (",
-        "The headers of the application's response are too large;",
+    private static let noNames: FieldNames = []
+    private static let hopByHop: FieldNames = [
+        "te", "upgrade", "connection", "keep-alive", "content-length", "transfer-encoding",
+        "proxy-",
     ]
 
-    init(_ code: Code, decoding bytes: ArraySlice<UInt8>) {
-        let isMarked: Bool = code == .broken && bytes.last == Self.responseMark
-        self.init(
-            code,
-            String(decoding: bytes.dropLast(isMarked ? 1 : 0), as: UTF8.self),
-            followsResponse: isMarked
-                || Self.releasedBeginnings.contains { bytes.starts(with: $0.utf8) }
-        )
-    }
-
-    var encoded: [UInt8] { Array(sentence.utf8) + (followsResponse ? [Self.responseMark] : []) }
-}
-
-extension HeaderFields {
-    /// The value of the first field called `name`, which is in lower case.
-    func first(_ name: StaticString) -> [UInt8]? {
-        let span = storage.span
-        guard let entry = entries.first(where: { span.holdsIgnoringCase(name, at: $0.name) }) else {
-            return nil
-        }
-        return Array(storage[entry.value])
-    }
-
     /// The fields that an intermediary forwards (RFC 9110 §7.6.1).
-    package var forwardable: HeaderFields { forwardable(except: []) }
+    package var forwardable: HeaderFields { forwardable(except: Self.noNames) }
 
     /// The fields that an intermediary forwards: those that do not concern this connection, are not
     /// named by `Connection`, and are not called by one of `names`, which are in lower case.
     ///
     /// `Content-Length` is left out, because the length travels in the head of the relayed message.
     /// `TE` is reduced to `trailers`. The result shares the bytes of these fields.
-    package func forwardable(except names: [StaticString]) -> HeaderFields {
-        let span = storage.span
+    package func forwardable(except names: FieldNames) -> HeaderFields {
+        let (span, hopByHop) = (storage.span, Self.hopByHop)
+        func isListed(_ entry: Entry) -> Bool {
+            hopByHop.index(of: entry.name, in: span) != nil
+                || names.index(of: entry.name, in: span) != nil
+        }
+        guard entries.contains(where: isListed) else { return self }
         let options = connectionOptions
-        var kept: [Entry] = []
-        // Room for the fields that the intermediary adds.
-        kept.reserveCapacity(entries.count + 8)
         var takesTrailers = false
-        for entry in entries {
-            guard !Self.isHopByHop(span, entry.name) else {
-                takesTrailers = takesTrailers || Self.takesTrailers(span, entry)
-                continue
+        // With room for the fields that the intermediary adds.
+        let kept = [Entry](unsafeUninitializedCapacity: entries.count + 8) { kept, count in
+            for entry in entries {
+                guard !isListed(entry) else {
+                    takesTrailers = takesTrailers || Self.takesTrailers(span, entry)
+                    continue
+                }
+                guard
+                    options.isEmpty || !options.contains(storage[entry.name].map(ASCII.lowercased))
+                else { continue }
+                kept.initializeElement(at: count, to: entry)
+                count += 1
             }
-            guard !names.contains(where: { span.holdsIgnoringCase($0, at: entry.name) }),
-                options.isEmpty || !options.contains(storage[entry.name].map(ASCII.lowercased))
-            else { continue }
-            kept.append(entry)
         }
         var fields = HeaderFields(storage: storage, entries: kept)
         if takesTrailers { fields.append("TE", "trailers") }
@@ -183,27 +126,13 @@ extension HeaderFields {
             var start = entry.value.lowerBound
             while let option = span.nextListElement(from: &start, to: entry.value.upperBound) {
                 // `close` is no field.
-                guard !Self.isHopByHop(span, option), !span.holdsIgnoringCase("close", at: option)
+                guard Self.hopByHop.index(of: option, in: span) == nil,
+                    !span.holdsIgnoringCase("close", at: option)
                 else { continue }
                 options.insert(storage[option].map(ASCII.lowercased))
             }
         }
         return options
-    }
-
-    private static func isHopByHop(_ bytes: borrowing Span<UInt8>, _ name: Range<Int>) -> Bool {
-        switch name.count {
-        case 2: return bytes.holdsIgnoringCase("te", at: name)
-        case 7 where bytes.holdsIgnoringCase("upgrade", at: name): return true
-        case 10 where bytes.holdsIgnoringCase("connection", at: name): return true
-        case 10 where bytes.holdsIgnoringCase("keep-alive", at: name): return true
-        case 14 where bytes.holdsIgnoringCase("content-length", at: name): return true
-        case 17 where bytes.holdsIgnoringCase("transfer-encoding", at: name): return true
-        case 6...:
-            let start = name.lowerBound
-            return bytes.holdsIgnoringCase("proxy-", at: start..<start + 6)
-        default: return false
-        }
     }
 }
 

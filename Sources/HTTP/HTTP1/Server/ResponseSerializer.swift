@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// A response for `ServerConnection` to send.
 package struct ServerResponse: Equatable, Sendable {
     package var status: HTTPStatus
@@ -93,15 +95,18 @@ struct ResponseSerializer {
             output.reserveCapacity(256 + fieldBytes + (isLarge ? 0 : response.body.count))
         }
         Self.appendHead(response.status, response.fields, to: &output)
-        if response.isRelayed, let date = response.fields.first("date") {
-            output.append("\r\nDate: ")
-            date.withUnsafeBufferPointer { output.append(value: $0) }
-        } else {
-            output.append(contentsOf: response.date.field)
-        }
-        if let id = response.requestID {
-            output.append("\r\nX-Request-Id: ")
-            output.append(value: id)
+        let own: Range<Int>? = response.isRelayed ? response.fields.range(of: "date") : nil
+        if own == nil { output.append(contentsOf: response.date.field) }
+        let capacity: Int = 32 + (own?.count ?? 0) + (response.requestID?.utf8.count ?? 0)
+        ShortText.append(to: &output, capacity: capacity) { text in
+            if let own {
+                text.put("\r\nDate: ")
+                text.put(value: response.fields.storage.span.extracting(own))
+            }
+            if let id = response.requestID {
+                text.put("\r\nX-Request-Id: ")
+                text.put(value: id)
+            }
         }
         if !closes { output.append(contentsOf: keepAlive) }
         return appendRest(response.status, response.body, to: &output)
@@ -134,11 +139,14 @@ struct ResponseSerializer {
 
     /// Appends the status line and the fields, without the last line end.
     static func appendHead(_ status: HTTPStatus, _ fields: HeaderFields, to output: inout [UInt8]) {
-        output.append("HTTP/1.1 ")
-        output.append(decimal: Int(status.code))
-        output.append(ASCII.space)
-        output.append(value: status.reason)
-        output.append(fields, except: ReservedFields.inResponse)
+        let reason: String = status.reason
+        ShortText.append(to: &output, capacity: 16 + reason.utf8.count + fields.lineBytes) { text in
+            text.put("HTTP/1.1 ")
+            text.put(digitsOf: UInt64(status.code))
+            text.put(" ")
+            text.put(value: reason)
+            text.put(fields, except: ReservedFields.inResponse)
+        }
     }
 
     /// Appends the framing fields and the body.
@@ -163,119 +171,5 @@ struct ResponseSerializer {
         if body.count >= Self.largeBodyBytes { return body }
         output.append(contentsOf: body)
         return nil
-    }
-}
-
-/// Fields that the connection writes itself, so that those of a handler or a client are ignored.
-enum ReservedFields {
-    /// Whether a field states where the message ends, or concerns the connection.
-    static func inRequest(_ name: UnsafeBufferPointer<UInt8>) -> Bool {
-        switch name.count {
-        case 10: name.equals("connection") || name.equals("keep-alive")
-        case 14: name.equals("content-length")
-        case 17: name.equals("transfer-encoding")
-        default: false
-        }
-    }
-
-    static func inResponse(_ name: UnsafeBufferPointer<UInt8>) -> Bool {
-        switch name.count {
-        case 4: name.equals("date")
-        case 12: name.equals("x-request-id")
-        default: inRequest(name)
-        }
-    }
-
-    /// Trailers must not change how the message is read (RFC 9110 §6.5.1).
-    static func inTrailers(_ name: UnsafeBufferPointer<UInt8>) -> Bool {
-        switch name.count {
-        case 4: name.equals("host")
-        case 7: name.equals("trailer")
-        default: inRequest(name)
-        }
-    }
-}
-
-extension UnsafeBufferPointer<UInt8> {
-    /// Compares without case; `text` is in lower case.
-    fileprivate func equals(_ text: StaticString) -> Bool {
-        span.holdsIgnoringCase(text, at: 0..<count)
-    }
-}
-
-/// The parts that requests and responses have in common.
-extension [UInt8] {
-    mutating func append(_ text: StaticString) {
-        append(
-            contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
-        )
-    }
-
-    mutating func append(value text: String) {
-        var text = text
-        text.withUTF8 { append(value: $0) }
-    }
-
-    /// Replaces control characters other than the tab by spaces: a line end in a value would begin
-    /// another field, and let a stranger inject it.
-    mutating func append(value: UnsafeBufferPointer<UInt8>) {
-        let start = count
-        append(contentsOf: value)
-        for (offset, byte) in value.enumerated()
-        where byte < ASCII.space && byte != ASCII.tab || byte == ASCII.delete {
-            self[start + offset] = ASCII.space
-        }
-    }
-
-    mutating func append(contentLength count: Int) {
-        append("\r\nContent-Length: ")
-        append(decimal: count)
-    }
-
-    /// Appends each field after a line end, except those with an invalid name.
-    mutating func append(
-        _ fields: HeaderFields,
-        except isReserved: (UnsafeBufferPointer<UInt8>) -> Bool
-    ) {
-        fields.storage.withUnsafeBufferPointer { storage in
-            for entry in fields.entries {
-                let name = UnsafeBufferPointer(rebasing: storage[entry.name])
-                guard !name.isEmpty, name.allSatisfy(ASCII.isToken), !isReserved(name)
-                else { continue }
-                append(ASCII.carriageReturn)
-                append(ASCII.lineFeed)
-                append(contentsOf: name)
-                append(UInt8(ascii: ":"))
-                append(ASCII.space)
-                append(value: UnsafeBufferPointer(rebasing: storage[entry.value]))
-            }
-        }
-    }
-
-    /// Appends the line before a chunk; a line end follows the chunk's content (RFC 9112 §7.1).
-    mutating func append(chunkSize size: Int) {
-        var shift = 0
-        while size >> shift >= 16 { shift += 4 }
-        while shift >= 0 {
-            let digit = UInt8(size >> shift & 15)
-            append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
-            shift -= 4
-        }
-        append("\r\n")
-    }
-
-    mutating func append(lastChunk trailers: HeaderFields) {
-        append(UInt8(ascii: "0"))
-        append(trailers, except: ReservedFields.inTrailers)
-        append("\r\n\r\n")
-    }
-
-    mutating func append(decimal number: Int) {
-        var divisor = 1
-        while number / divisor >= 10 { divisor *= 10 }
-        while divisor > 0 {
-            append(UInt8(ascii: "0") + UInt8(number / divisor % 10))
-            divisor /= 10
-        }
     }
 }

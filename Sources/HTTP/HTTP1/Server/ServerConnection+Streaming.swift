@@ -69,6 +69,21 @@ extension ServerConnection {
         return .end(trailers: trailers)
     }
 
+    /// How many of the next bytes are content that the driver may read and pass on itself.
+    package var contentAhead: Int {
+        guard isPieceAwaited, consumed == input.count, case .bytes = exchange.length else {
+            return 0
+        }
+        return reading[0].body.contentAhead
+    }
+
+    /// The driver has read `count` bytes of `contentAhead`; `kept` of them count as a piece.
+    package mutating func passed(_ count: Int, keeping kept: Int, at now: Instant) {
+        reading[0].body.pass(count)
+        reading[0].credit -= kept
+        lastProgress = now
+    }
+
     private mutating func fail(_ fault: HTTPFault) -> BodyPiece {
         dropInput()
         if phase == .answering {
@@ -146,6 +161,19 @@ extension ServerConnection {
             output.append(contentsOf: content)
             output.append("\r\n")
         }
+    }
+
+    /// Whether the content has a length and no framing, so that the driver may write it itself.
+    package var takesDirectContent: Bool {
+        guard phase == .streaming, case .known = outgoing.framing else { return false }
+        return true
+    }
+
+    /// The driver has written `count` bytes of content, while nothing was unsent.
+    package mutating func passedOn(_ count: Int, at now: Instant) {
+        guard case .known(let left) = outgoing.framing else { return }
+        outgoing.framing = .known(left - min(left, count))
+        lastWrite = now
     }
 
     /// Ends the response, and with `closes` the connection.

@@ -108,14 +108,14 @@ package typealias Handler = @Sendable (Request, Responder) -> Reply
 /// Completes a request whose handler returned `Reply.later`.
 package struct Responder: Sendable {
     private enum Receiver {
-        case client(LoopRemote, SessionID, request: UInt64)
+        case client(ServerMailbox, SessionID, request: UInt64)
         case function(@Sendable (Response) -> Void)
     }
 
     private let receiver: Receiver
 
-    init(remote: LoopRemote, session: SessionID, request: UInt64) {
-        receiver = .client(remote, session, request: request)
+    init(server: ServerMailbox, session: SessionID, request: UInt64) {
+        receiver = .client(server, session, request: request)
     }
 
     /// Gives the response to `receive`, on the thread that responds, instead of to a client.
@@ -130,9 +130,9 @@ package struct Responder: Sendable {
     package func complete(_ response: @escaping @Sendable () -> Response) {
         switch receiver {
         case .function(let receive): receive(response())
-        case .client(let remote, let session, let request):
-            let isPosted = remote.post { loop in
-                let client = (loop.resident as? ServerLoop)?.sessions[session]
+        case .client(let server, let session, let request):
+            let isPosted = server.remote.post { loop in
+                let client = server.server(on: loop)?.sessions[session]
                 if client?.complete(request, response) != true { response().whenLost?() }
             }
             if !isPosted { response().whenLost?() }
@@ -146,9 +146,9 @@ package struct Responder: Sendable {
     package func begin(_ head: Response, _ stream: ResponseStream) {
         switch receiver {
         case .function(let receive): receive(head)
-        case .client(let remote, let session, let request):
-            remote.post { loop in
-                let client = (loop.resident as? ServerLoop)?.sessions[session]
+        case .client(let server, let session, let request):
+            server.remote.post { loop in
+                let client = server.server(on: loop)?.sessions[session]
                 client?.begin(stream, with: head, for: request)
             }
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import HTTP1
-import Reactor
+package import Reactor
 
 /// Controls one request whose handler gets the body while it arrives, and sends the response in
 /// pieces.
@@ -20,6 +20,8 @@ package struct StreamedExchange: Sendable {
         case begin(Response, length: Int?)
         /// Sends more content; `StreamedEvent.taken` reports its progress.
         case write(ArraySlice<UInt8>)
+        /// This much content has gone to `StreamedClient.directSocket`.
+        case passed(Int)
         case end(trailers: HeaderFields)
         /// Accepts the protocol that the request asks for, with a response of status 101.
         ///
@@ -35,36 +37,28 @@ package struct StreamedExchange: Sendable {
         }
     }
 
-    /// Is the same for all requests of one connection; `nil` without a connection.
-    package let connection: ConnectionID?
-    private let handle: @Sendable ([Action]) -> Void
-
-    init(remote: LoopRemote, session: SessionID, request: UInt64) {
-        connection = ConnectionID(loop: ObjectIdentifier(remote), session: session)
-        handle = { actions in
-            remote.post(moving: actions.reduce(0) { $0 + $1.size }) { loop in
-                (loop.resident as? ServerLoop)?.sessions[session]?.perform(request, actions)
-            }
-        }
+    /// Is the same for all requests of one connection.
+    package var connection: ConnectionID {
+        ConnectionID(server: ObjectIdentifier(server), session: session)
     }
 
-    /// Passes all actions to `handle`.
-    package init(_ handle: @escaping @Sendable ([Action]) -> Void) {
-        connection = nil
-        self.handle = handle
-    }
+    let server: ServerMailbox
+    let session: SessionID
+    let request: UInt64
 
-    package func perform(_ action: Action) { handle([action]) }
+    package func perform(_ action: Action) { perform([action]) }
 
     /// Performs `actions` in order, with one write to the socket.
     package func perform(_ actions: [Action]) {
-        if !actions.isEmpty { handle(actions) }
+        server.remote.post(moving: actions.reduce(0) { $0 + $1.size }) { loop in
+            server.server(on: loop)?.sessions[session]?.perform(request, actions)
+        }
     }
 }
 
 /// Identifies a client's connection among those of all servers of the process.
 package struct ConnectionID: Hashable, Sendable {
-    let loop: ObjectIdentifier
+    let server: ObjectIdentifier
     let session: SessionID
 }
 
@@ -86,12 +80,38 @@ package enum StreamedEvent: Equatable, Sendable {
 }
 
 /// The result of a `StreamedHandler`.
-package enum StreamedReply: Sendable {
+package enum StreamedReply {
     case now(Response)
     /// The listener gets the events of the request.
     ///
     /// `timeout` limits the time without progress before the response begins.
     case open(timeout: Duration, _ listener: @Sendable (StreamedEvent) -> Void)
+    /// The same for a listener that stays on the loop of the connection, and so needs no lock.
+    case attach(timeout: Duration, any StreamedListener)
+}
+
+/// Takes the events of one request on the loop of its connection.
+package protocol StreamedListener: AnyObject {
+    /// Comes before the first event.
+    func begin(with client: any StreamedClient)
+    func receive(_ event: StreamedEvent)
+    /// The socket to which the next bytes of the body may go within the kernel.
+    var directSocket: Int32? { get }
+    /// This many bytes have gone to `directSocket`, in place of `StreamedEvent.content`.
+    func passed(_ count: Int)
+}
+
+/// Controls one request on the loop of its connection.
+package protocol StreamedClient: AnyObject {
+    var loop: EventLoop { get }
+    /// Queues an action until the end of the turn, so that no event comes from within this call.
+    func perform(_ action: StreamedExchange.Action)
+    /// Carries the queued actions out now; events may come from within this call.
+    func flush()
+    /// Whether content can go to `directSocket` whenever nothing is unsent.
+    var takesDirectContent: Bool { get }
+    /// The socket to which the next bytes of the response may go within the kernel.
+    var directSocket: Int32? { get }
 }
 
 /// Handles one request whose body arrives later; its `Request.body` is empty.

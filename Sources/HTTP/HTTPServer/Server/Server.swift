@@ -8,7 +8,7 @@ package import TLS
 
 /// A running HTTP server.
 ///
-/// It serves on its own threads; all members may be called from any thread.
+/// It serves on threads of its own, or on those of its settings; all members may be called from any thread.
 ///
 /// The gateway runs one for its API, and one for each further address.
 package final class Server: Sendable {
@@ -16,13 +16,13 @@ package final class Server: Sendable {
     package let boundAddress: String
 
     private let context: ServerContext
-    private let loops: [(remote: LoopRemote, waiting: WaitCounts)]
+    private let loops: [ServerMailbox]
     private let socketFile: UnixSocketFile?
 
     private init(
         boundAddress: String,
         context: ServerContext,
-        loops: [(remote: LoopRemote, waiting: WaitCounts)],
+        loops: [ServerMailbox],
         socketFile: UnixSocketFile?
     ) {
         self.boundAddress = boundAddress
@@ -37,22 +37,27 @@ package final class Server: Sendable {
         router: Router,
         logger: Logger
     ) throws(ServerStartError) -> Server {
-        let count = max(1, settings.threads)
+        let count = settings.loops.isEmpty ? max(1, settings.threads) : settings.loops.count
         let context = ServerContext(settings, router: router, logger: logger)
         let sockets = try settings.address.bind(count: count)
-        var loops: [(remote: LoopRemote, waiting: WaitCounts)] = []
+        var loops: [ServerMailbox] = []
         for (index, socket) in sockets.enumerated() {
-            let waiting = WaitCounts()
             do throws(Errno) {
-                let remote = try LoopThread.start(name: "http-\(index + 1)") { loop in
-                    let server = ServerLoop(loop, context: context, waitCounts: waiting)
-                    loop.resident = server
-                    loop.gathersWakes = true
+                let remote: LoopRemote =
+                    if settings.loops.isEmpty {
+                        try LoopThread.start(name: "http-\(index + 1)") { $0.gathersWakes = true }
+                    } else {
+                        settings.loops[index]
+                    }
+                let mailbox = ServerMailbox(on: remote)
+                remote.post { loop in
+                    let server = ServerLoop(loop, context: context, mailbox: mailbox)
+                    HostedServers.add(server, to: loop)
                     if let socket = socket.take() { server.listen(on: socket) }
                 }
-                loops.append((remote, waiting))
+                loops.append(mailbox)
             } catch {
-                Self.finish(loops.map(\.remote), grace: .zero)
+                for loop in loops { loop.post { $0.finish(grace: .zero) } }
                 throw .system(address: "\(settings.address)", error)
             }
         }
@@ -82,9 +87,7 @@ package final class Server: Sendable {
     /// `connectionsPerAddress` stays.
     package func update(_ limits: HTTPLimits, connections: Int) {
         for loop in loops {
-            loop.remote.post { loop in
-                (loop.resident as? ServerLoop)?.adopt(limits, connections: connections)
-            }
+            loop.post { $0.adopt(limits, connections: connections) }
         }
     }
 
@@ -103,8 +106,7 @@ package final class Server: Sendable {
     /// Call this after a change of either. It is done when `turned()` returns.
     package func readmit() {
         for loop in loops {
-            loop.remote.post { loop in
-                guard let server = loop.resident as? ServerLoop else { return }
+            loop.post { server in
                 for session in server.sessions.values { session.readmit() }
             }
         }
@@ -116,14 +118,14 @@ package final class Server: Sendable {
     /// closes the idle ones.
     package func closeAfterResponses() {
         for loop in loops {
-            loop.remote.post { ($0.resident as? ServerLoop)?.closeAfterResponses() }
+            loop.post { $0.closeAfterResponses() }
         }
     }
 
     /// Leaves new connections to the next process if that gets the same socket, which a service
     /// manager passes to both.
     package func handOver() async {
-        for loop in loops { loop.remote.post { ($0.resident as? ServerLoop)?.handOver() } }
+        for loop in loops { loop.post { $0.handOver() } }
         await turned()
     }
 
@@ -131,29 +133,27 @@ package final class Server: Sendable {
     /// after its open request or after `grace`, and removes the file of the unix socket.
     package func shutdown(grace: Duration) async {
         beginShutdown(grace: grace)
-        for loop in loops {
-            await withCheckedContinuation { continuation in
-                loop.remote.whenClosed { continuation.resume() }
-            }
-        }
+        for loop in loops { await loop.ended() }
         socketFile?.remove()
     }
 
     /// Begins a shutdown without waiting for its end; a later `grace` can only shorten it.
-    package func beginShutdown(grace: Duration) { Self.finish(loops.map(\.remote), grace: grace) }
+    package func beginShutdown(grace: Duration) {
+        for loop in loops { loop.post { $0.finish(grace: grace) } }
+    }
 
     package var statistics: ServerStatistics {
         var statistics = context.counters.snapshot
         for loop in loops {
-            statistics.parked += loop.waiting.parked
-            statistics.streams += loop.waiting.streams
+            statistics.parked += loop.waitCounts.parked
+            statistics.streams += loop.waitCounts.streams
         }
         return statistics
     }
 
     /// Collects the numbers of all loops, one after the other, and adds those of `others`.
     ///
-    /// `completion` runs once on any thread, or never if a loop ends meanwhile.
+    /// `completion` runs once, on any thread.
     package func measure(
         with others: [Server] = [],
         completion: @escaping @Sendable (ServerMeasurements) -> Void
@@ -171,20 +171,13 @@ package final class Server: Sendable {
     ) {
         guard index < loops.count else { return completion(sum) }
         let isAsked = loops[index].remote.post { loop in
-            guard let server = loop.resident as? ServerLoop else { return }
             var sum = sum
-            server.requestCounter.add(to: &sum, routes: server.router.routeNames)
+            if let server = self.loops[index].server(on: loop) {
+                server.requestCounter.add(to: &sum, routes: server.router.routeNames)
+            }
             self.measure(sum, from: index + 1, completion)
         }
         if !isAsked { measure(sum, from: index + 1, completion) }
-    }
-
-    private static func finish(_ remotes: [LoopRemote], grace: Duration) {
-        for remote in remotes {
-            remote.post { loop in
-                (loop.resident as? ServerLoop)?.finish(grace: grace)
-            }
-        }
     }
 }
 
@@ -237,6 +230,8 @@ package struct ServerSettings: Sendable {
     package var identity: ServerIdentity?
     /// Threads that serve connections, at least 1; each has its own loop.
     package var threads = 1
+    /// Loops that have other work too, in place of `threads`; they go on after the server.
+    package var loops: [LoopRemote] = []
     package var limits = HTTPLimits()
     /// Most open connections; further ones get 503 and are closed.
     package var connections = 10_000

@@ -26,7 +26,7 @@ extension ServerLoop {
     /// Leaves new connections on a passed socket to the next process.
     func handOver() { if isPassed { stopAccepting() } }
 
-    private func stopAccepting() {
+    func stopAccepting() {
         listener?.close()
         listener = nil
     }
@@ -49,9 +49,17 @@ extension ServerLoop {
         for session in sessions.values {
             session.finish(mayBegin: hasGrace && (session.isNew || !isQuiet))
         }
-        guard !sessions.isEmpty else { return loop.stop() }
+        guard !sessions.isEmpty else { return end() }
         after(min(grace, Self.lastRequestTime)) { $0.finish(mayBegin: false) }
         cutOff(after: grace)
+    }
+
+    /// Leaves the loop, and ends it if it is the server's own.
+    func end() {
+        guard !context.settings.loops.isEmpty else { return loop.stop() }
+        HostedServers.remove(self, from: loop)
+        // The last sockets close when this turn has let go of their sessions.
+        loop.remote.post { [mailbox] _ in mailbox.noteEnd() }
     }
 
     private func cutOff(after grace: Duration) {

@@ -21,7 +21,7 @@ extension ServerLoop {
     /// The sessions that wait on `topic`; a server has only a few topics.
     private func waiters(for topic: Topic) -> TopicWaiters {
         if let known = waiting.first(where: { $0.topic === topic }) { return known }
-        let waiters = TopicWaiters(topic, on: loop.remote)
+        let waiters = TopicWaiters(topic, on: mailbox)
         waiting.append(waiters)
         return waiters
     }

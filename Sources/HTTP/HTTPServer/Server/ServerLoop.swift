@@ -29,7 +29,9 @@ final class ServerLoop {
     private var levelSeen: Instant?
     private var isDebugging = false
 
-    let waitCounts: WaitCounts
+    let mailbox: ServerMailbox
+    var waitCounts: WaitCounts { mailbox.waitCounts }
+    let actions: ActionQueue = ActionQueue()
     /// Sessions with a parked request or a stream, by topic.
     var waiting: [TopicWaiters] = []
     var round = WakeQueue()
@@ -52,10 +54,10 @@ final class ServerLoop {
     /// Most bytes read from a socket in one turn.
     private static let readBytes = 64 * 1024
 
-    init(_ loop: EventLoop, context: ServerContext, waitCounts: WaitCounts) {
+    init(_ loop: EventLoop, context: ServerContext, mailbox: ServerMailbox) {
         self.loop = loop
         self.context = context
-        self.waitCounts = waitCounts
+        self.mailbox = mailbox
         counters = context.counters
         admissionVersion = context.router.admissionVersion
         requestCounter = RequestCounter(routes: context.router.routeNames.count)
@@ -193,7 +195,7 @@ final class ServerLoop {
         }
         slowReaders.remove(session.id)
         crowd.shrink(to: sessions.count)
-        if isEnding, sessions.isEmpty { loop.stop() }
+        if isEnding, sessions.isEmpty { end() }
     }
 }
 

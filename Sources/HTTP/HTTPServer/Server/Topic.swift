@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Reactor
 import Synchronization
 
 /// A subject that parked requests and streams wait on, such as the list of members.
@@ -18,7 +17,7 @@ package final class Topic: Sendable {
     /// Cheap if no session waits, or if a wake is already pending.
     package func wake() {
         for handle in handles.withLock({ $0 }) where handle.claimWake() {
-            handle.loop.post { ($0.resident as? ServerLoop)?.wake(self) }
+            handle.loop.post { $0.wake(self) }
         }
     }
 
@@ -33,7 +32,7 @@ final class TopicWaiters {
     private(set) var sessions: [SessionID: Session] = [:]
     private let handle: TopicHandle
 
-    init(_ topic: Topic, on loop: LoopRemote) {
+    init(_ topic: Topic, on loop: ServerMailbox) {
         self.topic = topic
         handle = TopicHandle(loop)
         topic.add(handle)
@@ -65,11 +64,11 @@ final class TopicWaiters {
 /// the session sees the change or the other thread sees the session, and the accesses must not be
 /// reordered.
 private final class TopicHandle: Sendable {
-    let loop: LoopRemote
+    let loop: ServerMailbox
     let hasWaiters = Atomic<Bool>(false)
     let isWakePosted = Atomic<Bool>(false)
 
-    init(_ loop: LoopRemote) { self.loop = loop }
+    init(_ loop: ServerMailbox) { self.loop = loop }
 
     /// Whether the caller has to wake the loop: sessions wait, and no other thread has woken it.
     func claimWake() -> Bool {

@@ -10,15 +10,24 @@ extension Session {
         switch consume reply {
         case .now(let response):
             return respond(response, note)
-        case .open(let timeout, let listener):
-            exchange = ActiveExchange(listener, note, timeout: timeout, at: now)
+        case .open(let timeout, let receive):
+            return begin(.attach(timeout: timeout, ClosureListener(receive)), note)
+        case .attach(let timeout, let listener):
+            let exchange = ActiveExchange(of: self, listener, note, timeout: timeout)
+            self.exchange = exchange
+            listener.begin(with: exchange)
             return .wait
         }
     }
 
     /// Carries out what the handler of request `number` asks for, unless that exchange has ended.
     func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {
-        guard !isClosed, let exchange, number == requestNumber else { return }
+        guard let exchange, number == requestNumber else { return }
+        perform(actions, of: exchange)
+    }
+
+    func perform(_ actions: some Sequence<StreamedExchange.Action>, of exchange: ActiveExchange) {
+        guard !isClosed, exchange === self.exchange else { return }
         connection.borrow(from: &server.buffers)
         exchange.progress(at: now)
         var effect = ServerEffect.wait
@@ -49,6 +58,9 @@ extension Session {
             guard exchange.hasBegun else { return .wait }
             exchange.unsent += content.count
             connection.send(content, at: now)
+        case .passed(let count):
+            server.requestCounter.sent(count)
+            connection.passedOn(count, at: now)
         case .end(let trailers):
             guard exchange.hasBegun else { return breakOff(exchange) }
             self.exchange = nil
@@ -98,7 +110,7 @@ extension Session {
         while let exchange, !exchange.hasEnded {
             guard connection.isTakingPieces else {
                 exchange.hasEnded = true
-                exchange.listener(.end(trailers: HeaderFields()))
+                exchange.receive(.end(trailers: HeaderFields()))
                 return .wait
             }
             switch connection.nextPiece(at: now) {
@@ -106,18 +118,37 @@ extension Session {
                 return .wait
             case .content(let bytes):
                 exchange.progress(at: now)
-                exchange.listener(.content(bytes))
+                exchange.receive(.content(bytes))
             case .end(let trailers):
                 exchange.progress(at: now)
                 exchange.hasEnded = true
-                exchange.listener(.end(trailers: trailers))
+                exchange.receive(.end(trailers: trailers))
             case .failed(let fault):
                 guard exchange.hasBegun else { return .refuse(fault) }
-                exchange.listener(.left)
+                exchange.receive(.left)
                 return breakOff(exchange)
             }
         }
         return .wait
+    }
+
+    /// Moves content from the socket straight to the listener's; returns whether there was some.
+    func passBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
+        let ahead: Int = connection.contentAhead
+        guard ahead >= Splicer.leastBytes, !isSecure, let listener = exchange.listener,
+            let sink = listener.directSocket,
+            let move = try Splicer.of(server.loop)?.move(
+                from: socket.number,
+                to: sink,
+                atMost: ahead
+            )
+        else { return false }
+        server.requestCounter.received(move.count)
+        connection.passed(move.count, keeping: move.rest.count, at: now)
+        exchange.progress(at: now)
+        listener.passed(move.passed)
+        if !move.rest.isEmpty { listener.receive(.content(move.rest)) }
+        return true
     }
 
     /// Reports the sent part of the handler's content.
@@ -127,58 +158,20 @@ extension Session {
         guard left < exchange.unsent else { return }
         let taken = exchange.unsent - left
         exchange.unsent = left
-        exchange.listener(.taken(taken))
+        exchange.receive(.taken(taken))
     }
 
     /// Ends the exchange, because the client has disconnected or its body is malformed.
     func forgetExchange() {
         guard let exchange else { return }
-        self.exchange = nil
         if !exchange.hasBegun { countDeparture(exchange.note) }
-        exchange.listener(.left)
+        exchange.receive(.left)
+        self.exchange = nil
     }
 
     func checkExchangeDeadline() {
         guard let exchange, let deadline = exchange.deadline, deadline <= now else { return }
         exchange.deadline = nil
-        exchange.listener(.overdue)
-    }
-}
-
-/// The state of a request whose handler gets the body while it arrives.
-final class ActiveExchange {
-    let listener: @Sendable (StreamedEvent) -> Void
-    let note: RequestNote
-    private var timeout: Duration
-    private var isUpgraded = false
-    /// The time of the next `overdue`; `nil` once a response over HTTP has begun.
-    var deadline: Instant?
-    /// Whether the handler has got the end of the body.
-    var hasEnded = false
-    var hasBegun = false
-    /// Bytes of content that the handler has written, and that were not reported as taken.
-    var unsent = 0
-
-    init(
-        _ listener: @escaping @Sendable (StreamedEvent) -> Void,
-        _ note: RequestNote,
-        timeout: Duration,
-        at now: Instant
-    ) {
-        self.listener = listener
-        self.note = note
-        self.timeout = timeout
-        deadline = now + timeout
-    }
-
-    func progress(at now: Instant) {
-        if !hasBegun || isUpgraded { deadline = now + timeout }
-    }
-
-    /// Expects the bytes of another protocol instead of a body.
-    func upgrade(idle: Duration, at now: Instant) {
-        (hasBegun, hasEnded, isUpgraded) = (true, false, true)
-        timeout = idle
-        progress(at: now)
+        exchange.receive(.overdue)
     }
 }

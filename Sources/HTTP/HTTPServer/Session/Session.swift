@@ -26,7 +26,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     // At most one of the next three, which belong to the current request, is set.
     private(set) var pending: PendingReply?
     var stream: ActiveStream?
-    var exchange: ActiveExchange?
+    var exchange: ActiveExchange? { didSet { oldValue?.detach() } }
     /// `Response.whenLost` of the responses that the client may not have yet.
     var undelivered: [@Sendable () -> Void] = []
     var timer: (id: TimerID, instant: Instant)?
@@ -123,6 +123,11 @@ class Session: ReadinessHandler, DeadlineHandler {
     private func read(untilEnd: Bool) {
         let buffer = server.readBuffer
         do throws(Errno) {
+            if let exchange, try passBody(of: exchange) {
+                mayHaveLeft = true
+                connection.borrow(from: &server.buffers)
+                return pump(.wait)
+            }
             switch try readSocket(into: buffer) {
             case .wouldBlock:
                 mayHaveLeft = untilEnd
@@ -302,17 +307,20 @@ class Session: ReadinessHandler, DeadlineHandler {
 
     private func handle(_ dispatch: RoutedRequest, _ body: [UInt8]) -> ServerEffect {
         let note = begin(dispatch)
-        let remote = server.loop.remote
         switch dispatch.step {
         case .respond(let response):
             return respond(response, note)
         case .run(let handler):
             let request = request(dispatch, body, note)
-            let responder = Responder(remote: remote, session: id, request: requestNumber)
+            let responder = Responder(server: server.mailbox, session: id, request: requestNumber)
             return follow(handler(request, responder), note)
         case .pass(let handler):
             let request = request(dispatch, [], note)
-            let exchange = StreamedExchange(remote: remote, session: id, request: requestNumber)
+            let exchange = StreamedExchange(
+                server: server.mailbox,
+                session: id,
+                request: requestNumber
+            )
             return begin(handler(request, exchange), note)
         }
     }

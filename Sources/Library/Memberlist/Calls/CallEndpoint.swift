@@ -4,7 +4,7 @@ import Determinism
 import Messaging
 import Reactor
 
-/// One end of a call, on the node's thread.
+/// One end of a call, on a traffic thread.
 ///
 /// The other end is at another node, over its lane, or at this node too. The endpoint keeps what
 /// the lane has no room for, and reports how much of it the lane has taken.

@@ -45,10 +45,10 @@ package struct CallHandle: Sendable {
 
     /// The handle of an endpoint on a node's thread.
     init(_ id: CallID, on node: LoopRemote) {
-        // Without `postToNode`, which would need a second closure for each action.
+        // Without `postToLanes`, which would need a second closure for each action.
         self.init { action in
             node.post(moving: action.size) {
-                ($0.resident as? NodeLoop)?.calls.perform(id, action)
+                ($0.resident as? LaneLoop)?.calls.perform(id, action)
             }
         }
     }
@@ -70,10 +70,10 @@ package enum CallEvent: Sendable, Equatable {
     case ended(CallFailure)
 }
 
-/// Receives the events of a call on the node's thread, in order; must not block.
+/// Receives the events of a call on a traffic thread, in order; must not block.
 package typealias CallListener = @Sendable (CallEvent) -> Void
 
-/// Accepts a call on the node's thread, and returns the listener for its events; must not block.
+/// Accepts a call on a traffic thread, and returns the listener for its events; must not block.
 package typealias CallMethod = @Sendable (IncomingCall) -> CallListener
 
 /// A call of one of this node's methods.

@@ -7,9 +7,9 @@ import Reactor
 import Synchronization
 import Wire
 
-/// The calls by and to a node (docs/internals/lane-protocol.md §8), on the node's thread.
+/// The calls by and to a node (docs/internals/lane-protocol.md §8), on a traffic thread.
 final class NodeCalls {
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     let loop: EventLoop
     var counts = CallCounts()
     private var endpoints: [CallID: CallEndpoint] = [:]
@@ -17,7 +17,7 @@ final class NodeCalls {
     /// Whether the callers of this node's methods get `busy`, because the node is about to leave.
     var refusesCalls = false
 
-    init(_ node: NodeLoop) {
+    init(_ node: LaneLoop) {
         self.node = node
         loop = node.loop
     }
@@ -50,8 +50,8 @@ final class NodeCalls {
         let (bytes, limit) = (order.method.utf8.count, LaneLimits.methodBytes)
         guard (1...limit).contains(bytes) else { throw .tooLarge(bytes: bytes, limit: limit) }
         let name = MemberName(order.member)
-        guard let member = node.inspect({ $0[name] }) else { throw .unknownMember }
-        if member.name == node.participant.name { return nil }
+        guard let member = node.members[name] else { throw .unknownMember }
+        if member.name == node.name { return nil }
         guard node.isAddressable(member) else { throw .memberNotAlive }
         guard node.lanes.carries(member) else {
             throw node.lanes.hasLanes(member) ? .unreachable : .notCapable

@@ -6,7 +6,7 @@ import Messaging
 /// Keeps the part of a received body that a grown window has brought ahead of its reader.
 ///
 /// The reader never has more than the first window unconsumed. So the memory of grown windows stays
-/// on the node's thread, where one budget counts it.
+/// on a traffic thread, where one budget counts it.
 struct ReceiveBuffer {
     private static let readerBytes: Int = LanePool.settings.grants.bodyWindowBytes
 

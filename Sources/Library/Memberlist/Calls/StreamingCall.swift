@@ -105,7 +105,7 @@ final class ServerCall: Sendable {
         bodies.inbound.open(call.body, isLast: !call.isStreamed)
     }
 
-    /// Starts the handler's task; call this on the node's thread.
+    /// Starts the handler's task; call this on a traffic thread.
     ///
     /// `completion` gets the error of the handler, unless that is a `CallError`.
     static func start(

@@ -16,9 +16,12 @@ extension Node {
     package func finishCalls(within limit: Duration) async {
         await answer(ifStopped: ()) { node, answer in
             node.readiness.isLeaving = true
-            node.calls.refusesCalls = true
-            UnfinishedCalls(node.calls.underWay)
-                .wait(on: node.loop, until: node.loop.now + limit, answer)
+            let threads: Gathering<Void> = Gathering { _ in answer.fulfil(()) }
+            node.lanes.tellAll { node in
+                node.calls.refusesCalls = true
+                UnfinishedCalls(node.calls.underWay)
+                    .wait(on: node.loop, until: node.loop.now + limit, holding: threads)
+            }
         }
     }
 }
@@ -40,12 +43,12 @@ private struct UnfinishedCalls {
         lanes = calls.compactMap(\.callersLane)
     }
 
-    /// Fulfils `answer` when the calls have ended, or at `deadline`.
-    func wait(on loop: EventLoop, until deadline: Instant, _ answer: Promise<Void>) {
+    /// Holds `threads` until the calls have ended, or until `deadline`.
+    func wait(on loop: EventLoop, until deadline: Instant, holding threads: Gathering<Void>) {
         var rest = self
-        guard !rest.haveEnded(), loop.now < deadline else { return answer.fulfil(()) }
+        guard !rest.haveEnded(), loop.now < deadline else { return }
         loop.schedule(at: loop.now + Self.interval) { [unowned loop] in
-            rest.wait(on: loop, until: deadline, answer)
+            rest.wait(on: loop, until: deadline, holding: threads)
         }
     }
 

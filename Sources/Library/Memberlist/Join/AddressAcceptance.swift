@@ -67,7 +67,7 @@ final class AddressAcceptance {
     }
 
     private func chooseMembers(first: Endpoint? = nil) -> [Membership.Member] {
-        var members: [Membership.Member] = node.otherMembers().shuffled()
+        var members: [Membership.Member] = node.participant.directory.others.shuffled()
         _ = members.partition { $0.endpoint.unmapped != first?.unmapped }
         return Array(members.prefix(Self.sample))
     }

@@ -66,7 +66,7 @@ final class JoinConfirmations {
         guard !confirmations.isEmpty, !node.readiness.hasJoined,
             node.inspect({ $0.memberCount }) > 1
         else { return }
-        let known: [MemberName] = node.otherMembers().map(\.name)
+        let known: [MemberName] = node.participant.directory.others.map(\.name)
         for (stream, confirmation) in confirmations
         where known.contains(where: confirmation.members.contains) {
             finish(stream, .accepted)

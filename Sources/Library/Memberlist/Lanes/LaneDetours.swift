@@ -35,7 +35,7 @@ final class LaneDetours {
 
     init(_ pool: LanePool) { self.pool = pool }
 
-    private var node: NodeLoop { pool.node }
+    private var node: LaneLoop { pool.node }
 
     func areAllowed(with member: MemberName) -> Bool {
         switch node.settings.detours {
@@ -47,7 +47,7 @@ final class LaneDetours {
 
     func directLaneOpened(with peer: PeerLane) {
         if linked.count >= Self.linkedLimit {
-            linked = linked.filter { node.participant[$0] != nil }
+            linked = linked.filter { node.members[$0] != nil }
         }
         linked.insert(peer.name)
         peer.lane.dialer.allowsDetours = areAllowed(with: peer.name)
@@ -56,15 +56,15 @@ final class LaneDetours {
     // MARK: Dialling back
 
     func askToDial(_ peer: PeerLane) {
-        var ping: Ping = node.participant.makePing(of: peer.name)
-        ping.wantsLane = true
-        node.packets.queue(ping: ping.encoded(), to: peer.endpoint)
+        node.tellGossip { [name = peer.name, endpoint = peer.endpoint] in
+            $0.checks.askToDial(name, at: endpoint)
+        }
     }
 
     /// Dials the member that asks for it, at its address in the member table.
     func dialBack(after ping: Ping) {
-        guard ping.node == node.participant.name, ping.sourceNode != ping.node,
-            areAllowed(with: ping.sourceNode), let member = node.participant[ping.sourceNode],
+        guard ping.node == node.name, ping.sourceNode != ping.node,
+            areAllowed(with: ping.sourceNode), let member = node.members[ping.sourceNode],
             member.state != .left, pool.carries(member), let peer = pool.peer(member)
         else { return }
         if peer.lane.dialer.acceptRequestToDial(at: pool.now) { pool.counts.dialledBack += 1 }
@@ -78,16 +78,16 @@ final class LaneDetours {
             sum + peer.sockets.count { $0.isDialled && $0.isRelayed && !$0.isProven }
         }
         guard dials + LaneDialer.relaysPerStep <= Self.dialLimit else { return }
-        let ends: [MemberName] = [node.participant.name, peer.name]
-        let candidates: [MemberName] = node.participant.members
+        let ends: [MemberName] = [node.name, peer.name]
+        let candidates: [MemberName] = node.members.all
             .filter { $0.state == .alive && !ends.contains($0.name) }
             .map(\.name)
         // `carries` parses the member's metadata, which would take long for a whole cluster.
         let relays: [MemberName] = peer.lane.dialer.chooseRelays(among: candidates) { name in
-            node.participant.member(name).map { pool.carries($0) } == true
+            node.members[name].map { pool.carries($0) } == true
         }
         for name in relays {
-            if let relay = node.participant[name] { pool.dial(peer, through: relay) }
+            if let relay = node.members[name] { pool.dial(peer, through: relay) }
         }
     }
 

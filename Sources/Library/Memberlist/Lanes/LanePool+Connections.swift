@@ -67,32 +67,37 @@ extension LanePool {
     }
 
     /// Answers the opening of a lane, with which a peer's stream has begun.
-    func answer(to opening: [UInt8], from address: SocketAddress) -> InboundStream.Verdict {
+    func answer(to opening: [UInt8], on stream: OwnedSocket) {
         do throws(LaneCode) {
             guard isOn else { throw .off }
             guard case .hello(let hello)? = try? LaneHandshake(opening) else { throw .malformed }
-            if try hello.asksToRelay(at: node.participant.name) {
-                return try relay.answer(hello, opening)
+            if try hello.asksToRelay(at: node.name) {
+                return try relay.answer(hello, opening, on: stream)
             }
             let (peer, socket) = try accept(hello, opening)
             counts.answered += 1
-            return .handOver { [self] stream in start(socket, of: peer, on: stream) }
+            start(socket, of: peer, on: stream)
         } catch {
             counts.refuse(error)
             node.logger.debug(
                 "lane refused",
-                metadata: ["peer": "\(address)", "reason": "\(error.reason)"]
+                metadata: ["peer": "\(stream.socket.peer)", "reason": "\(error.reason)"]
             )
             let message = "this node refuses the lane: \(error.reason)"
-            return .reply(node.framing.lanes.refusal(of: opening, error, message), then: {})
+            let refusal: [UInt8] = node.framing.lanes.refusal(of: opening, error, message)
+            // A new socket has room for it, and the dialer sends nothing before the answer.
+            guard case .bytes(let count)? = try? stream.socket.write(refusal, from: 0) else {
+                return
+            }
+            node.counters[.streamBytesSent] += UInt64(count)
         }
     }
 
     private func accept(_ hello: LaneHello, _ opening: [UInt8]) throws(LaneCode) -> (
         PeerLane, LaneSocket
     ) {
-        guard hello.peer == node.participant.name, let member = node.participant[hello.name],
-            member.state != .left, hello.relay.map({ node.participant[$0] != nil }) ?? true
+        guard hello.peer == node.name, let member = node.members[hello.name],
+            member.state != .left, hello.relay.map({ node.members[$0] != nil }) ?? true
         else { throw .wrongName }
         guard sockets < Self.socketLimit, unproven < Self.unprovenLimit, let peer = peer(member),
             peer.sockets.count < PeerLane.socketLimit
@@ -120,6 +125,7 @@ extension LanePool {
     // MARK: Events of connections
 
     func opened(_ peer: PeerLane, _ socket: LaneSocket?) {
+        let name: MemberName = peer.name
         counts.opened += 1
         socket?.prove()
         peer.isRefused = false
@@ -127,7 +133,7 @@ extension LanePool {
             counts.detours += 1
         } else {
             detours.directLaneOpened(with: peer)
-            if socket?.isDialled == true { node.links.laneOpened(to: peer.name) }
+            if socket?.isDialled == true { node.tellGossip { $0.links.laneOpened(to: name) } }
         }
         peer.reportRoute()
         choice.opened(peer.name)
@@ -138,6 +144,7 @@ extension LanePool {
     }
 
     func ended(_ socket: LaneSocket?, _ end: LaneEnd, of peer: PeerLane) {
+        let name: MemberName = peer.name
         counts.end(end)
         node.logger.debug(
             "lane connection ended",
@@ -149,11 +156,15 @@ extension LanePool {
             node.watch.connectionEnded(end, of: peer)
         } else if socket.isDialled {
             peer.isRefused = socket.isRefused && peer.lane.relay == nil
-            if !peer.lane.isKept || !peer.hasNoWork { node.links.laneFailed(to: peer.name, end) }
+            if !peer.lane.isKept || !peer.hasNoWork {
+                node.tellGossip { $0.links.laneFailed(to: name, end) }
+            }
         }
         if case .fault(let fault) = end {
             node.counters.drop("lane-\(fault.reason)")
-            if let address = socket.address { node.quarantine.noteMalformedStream(from: address) }
+            if let address = socket.address {
+                node.tellGossip { $0.quarantine.noteMalformedStream(from: address) }
+            }
         }
         // An inbound connection without a valid record may be a replay: it says nothing of the
         // member, so a recording cannot take the member's lane away.
@@ -163,7 +174,8 @@ extension LanePool {
         let incarnation: Incarnation = incarnation(of: peer.name)
         switch choice.ended(peer.name, end, wasOpen: socket.isProven, incarnation, at: now) {
         case .keepLane: break
-        case .check: checks.check(peer.name, at: peer.endpoint)
+        case .check:
+            node.tellGossip { [endpoint = peer.endpoint] in $0.checks.check(name, at: endpoint) }
         case .useStreams:
             node.logger.info(
                 "messages are sent without a lane for a while",

@@ -7,7 +7,7 @@ import Messaging
 import Reactor
 import Wire
 
-/// The lanes of a node, one for each member it has one with, on the node's thread.
+/// The lanes of one traffic thread, one for each member; the limits hold for each thread.
 ///
 /// A lane is a lasting connection on which the peer confirms messages and answers calls
 /// (docs/internals/lane-protocol.md). An extension makes and accepts the connections.
@@ -35,11 +35,10 @@ final class LanePool {
     /// Bytes that one read takes at most.
     private static let bufferBytes = 256 << 10
 
-    unowned let node: NodeLoop
+    unowned let node: LaneLoop
     let loop: EventLoop
     let isOn: Bool
     var choice: LaneChoice
-    let checks: LaneChecks
     private(set) lazy var detours: LaneDetours = LaneDetours(self)
     private(set) lazy var relay: LaneRelay = LaneRelay(self)
     var budget: BodyBudget = BodyBudget()
@@ -55,12 +54,11 @@ final class LanePool {
     let buffer: UnsafeMutableRawBufferPointer
     private var generator = SystemRandomNumberGenerator()
 
-    init(_ node: NodeLoop) {
+    init(_ node: LaneLoop) {
         self.node = node
         loop = node.loop
         isOn = node.settings.lanes
         choice = LaneChoice(isOn: isOn)
-        checks = LaneChecks(node)
         acknowledgesManually = node.delegate?.acknowledgesMessages ?? false
         buffer = .allocate(byteCount: isOn ? Self.bufferBytes : 0, alignment: 16)
     }
@@ -109,7 +107,7 @@ final class LanePool {
     }
 
     func incarnation(of member: MemberName) -> Incarnation {
-        node.participant[member]?.incarnation ?? Incarnation(rawValue: 0)
+        node.members[member]?.incarnation ?? Incarnation(rawValue: 0)
     }
 
     /// Whether a member announces lanes, even if messages to it go without one at the moment.
@@ -132,7 +130,7 @@ final class LanePool {
         if let peer = peers[member.name] { return peer }
         guard peers.count < Self.laneLimit || dropQuietest() else { return nil }
         var lane = Lane(
-            from: node.participant.name,
+            from: node.name,
             to: member.name,
             epoch: newEpoch(),
             settings: node.delegate?.relayMethods.isEmpty == false
@@ -185,7 +183,6 @@ final class LanePool {
 
     /// Ends all lanes, and fails what they have not sent.
     func shutDown() {
-        checks.shutDown()
         relay.shutDown()
         for message in peers.values.flatMap({ $0.abandonMessages() }) { message.abandon() }
         for peer in Array(peers.values) { drop(peer) }
@@ -219,7 +216,7 @@ final class LanePool {
         guard let peer = peers[name] else { return }
         peer.losesCallsWithConnection = true
         peer.lane.dialer.isPeerAlive = false
-        peer.awaitedUntil = node.participant.awaitedUntil(name)
+        peer.awaitedUntil = node.members.awaitedUntil(name)
         peer.touch()
     }
 
@@ -264,7 +261,7 @@ final class LanePool {
     func deliver(_ messages: [LaneArrivals.Message], from peer: PeerLane) {
         node.counters[.laneMessagesReceived] += UInt64(messages.count)
         let remote = acknowledgesManually ? loop.remote : nil
-        node.dispatcher.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))
+        node.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))
         if remote == nil, let last = messages.last { peer.lane.accept(through: last.position) }
     }
 

@@ -25,28 +25,24 @@ final class LaneRelay {
     var count: Int { connections.count }
 
     /// Answers a hello that names this node as its relay; `opening` has its bytes.
-    func answer(_ hello: LaneHello, _ opening: [UInt8]) throws(LaneCode) -> InboundStream.Verdict {
-        let node: NodeLoop = pool.node
+    func answer(_ hello: LaneHello, _ opening: [UInt8], on inbound: OwnedSocket) throws(LaneCode) {
+        let node: LaneLoop = pool.node
         guard node.settings.relaysLanes, node.settings.detours != .never else { throw .noRelay }
         guard node.framing.laneKeys.all.contains(hello.key) else { throw .key }
-        guard let dialer = node.participant[hello.name], dialer.state != .left else {
+        guard let dialer = node.members[hello.name], dialer.state != .left else {
             throw .wrongName
         }
-        guard let target = node.participant[hello.peer], pool.hasLanes(target),
+        guard let target = node.members[hello.peer], pool.hasLanes(target),
             target.state == .alive || target.state == .suspect,
             let address = node.zones.socketAddress(of: target.endpoint)
         else { throw .notAMember }
         guard count < Self.connectionLimit,
             connections.values.count(where: { $0.dialer == hello.name }) < Self.dialerLimit
         else { throw .busy }
-        guard let onward = try? OwnedSocket(StreamSocket.connecting(to: address)) else {
-            return .close
-        }
-        return .handOver { [self] inbound in
-            let connection: RelayedConnection = RelayedConnection(of: hello.name, in: pool)
-            connections[ObjectIdentifier(connection)] = connection
-            connection.start(from: inbound, to: onward, with: node.framing.lanes.request(opening))
-        }
+        guard let onward = try? OwnedSocket(StreamSocket.connecting(to: address)) else { return }
+        let connection: RelayedConnection = RelayedConnection(of: hello.name, in: pool)
+        connections[ObjectIdentifier(connection)] = connection
+        connection.start(from: inbound, to: onward, with: node.framing.lanes.request(opening))
     }
 
     func shutDown() { for connection in Array(connections.values) { connection.close() } }
@@ -81,7 +77,7 @@ private final class RelayedConnection: DeadlineHandler {
         do throws(Errno) { try watch() } catch { close() }
     }
 
-    /// Reads once, so that all relayed connections together delay gossip by milliseconds at most.
+    /// Reads once, so that all relayed connections together delay lanes by milliseconds at most.
     func ready(_ end: RelayEnd, _ readiness: Readiness) {
         guard let other = ends.first(where: { $0 !== end }) else { return }
         do throws(Errno) {

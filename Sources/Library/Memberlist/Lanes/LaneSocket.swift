@@ -5,7 +5,7 @@ import Determinism
 import Messaging
 import Reactor
 
-/// The socket of one connection of a lane, on the node's thread.
+/// The socket of one connection of a lane, on a traffic thread.
 ///
 /// The state machine `LaneConnection` decides what to write, and what the bytes that arrive mean.
 final class LaneSocket: ReadinessHandler {

@@ -11,22 +11,22 @@ final class LaneWatch {
     /// The pause before a watched member that has no lane is tried again.
     private static let renewalPause: Duration = .seconds(5)
 
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     private var watched: [MemberName] = []
     private var renewal: TimerID?
 
-    init(_ node: NodeLoop) { self.node = node }
+    init(_ node: LaneLoop) { self.node = node }
 
     /// Watches these members in place of the former ones.
     func watch(_ names: [MemberName]) {
         for name in watched where !names.contains(name) { node.lanes.peers[name]?.release() }
-        watched = names
+        watched = names.filter(node.owns)
         renew()
     }
 
     private func renew() {
         for name in watched {
-            guard let member = node.participant.member(name),
+            guard let member = node.members[name],
                 member.state == .alive || member.state == .suspect, node.lanes.carries(member),
                 let peer = node.lanes.peer(member)
             else {
@@ -52,6 +52,8 @@ final class LaneWatch {
         guard end == .lost || end == .closedByPeer(.goingAway), peer.lane.current == nil else {
             return
         }
-        node.run(node.participant.laneEnded(with: peer.name, at: node.loop.now))
+        node.tellGossip { [name = peer.name] node in
+            node.run(node.participant.laneEnded(with: name, at: node.loop.now))
+        }
     }
 }

@@ -7,7 +7,7 @@ import Messaging
 import Reactor
 import Wire
 
-/// The lane to one member, with its connections, on the node's thread.
+/// The lane to one member, with its connections, on a traffic thread.
 ///
 /// The state machine `Lane` decides what happens. This class carries out its events, writes at the
 /// end of each turn, and keeps the lane's one timer.
@@ -260,7 +260,7 @@ final class PeerLane: DeadlineHandler {
     private func dialsHaveFailed(at now: Instant) {
         let isOverdue: Bool =
             lane.dialer.unreachableSince.map { $0 + Self.routeTimeout <= now } == true
-            && pool.node.participant[name]?.state == .alive
+            && pool.node.members[name]?.state == .alive
         for call in stalled + calls.values {
             if isOverdue, call.needsRoute {
                 call.lost()

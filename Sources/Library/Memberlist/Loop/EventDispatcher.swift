@@ -4,6 +4,7 @@ import Determinism
 import Logging
 import MemberAddresses
 import Membership
+import Messaging
 import Reactor
 import Serf
 import Wire
@@ -43,25 +44,8 @@ final class EventDispatcher {
         node.counters[.eventsLost] += node.subscribers.messages.publish(message)
         let isGossip = path == .packet && node.packets.isReadingCompound
         node.delegate?.receive(.received(message, isGossip: isGossip))
-        node.pingPong?.receive(payload)
-    }
-
-    /// Hands a message of this node, which the delegate has taken, to the subscribers and the game.
-    func announce(own message: ReceivedMessage) {
-        node.counters[.eventsLost] += node.subscribers.messages.publish(message)
-        if message.topic == nil { node.pingPong?.receive(message.payload) }
-    }
-
-    /// Hands messages of a lane to the application; Serf sends none of its own that way.
-    func deliver(_ arrivals: LaneArrivals) {
-        let subscribers = node.subscribers.messages
-        if subscribers.hasReaders {
-            for arrival in arrivals.messages {
-                node.counters[.eventsLost] += subscribers.publish(arrivals.message(arrival))
-            }
-        }
-        node.delegate?.receive(together: arrivals)
-        node.pingPong?.receive(arrivals.messages)
+        guard node.delegate?.pingPong != nil, PingPongMessage.mayBe(payload) else { return }
+        node.lanes.offer(of: node.participant.name) { $0.pingPong?.receive(payload) }
     }
 
     // MARK: Changes of the member table
@@ -72,24 +56,24 @@ final class EventDispatcher {
         node.links.follow(change)
         switch change {
         case .joined(let member):
+            node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.joined, member, "member joined")
-            node.lanes.memberChanged(member)
         case .updated(let member):
+            node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.updated, member, "member updated")
-            node.lanes.memberChanged(member)
         case .suspected(let member): publish(MemberEvent.suspected, member, "member suspected")
         case .recovered(let member): publish(MemberEvent.recovered, member, "member recovered")
         case .died(let member) where !node.serf.hasLeft(member):
+            node.lanes.tell(of: member.name) { $0.lanes.memberDied(member.name) }
             publish(MemberEvent.died, member, "member dead")
-            node.lanes.memberDied(member.name)
         case .died(let member), .left(let member):
             node.participant.stopLooking(for: member.name)
             node.evidence.forget(member.name)
+            node.lanes.tell(of: member.name) { $0.lanes.memberLeft(member.name) }
             publish(MemberEvent.left, member, "member left")
-            node.lanes.memberLeft(member.name)
         case .reaped(let name):
             node.evidence.forget(name)
-            node.lanes.memberRemoved(name)
+            node.lanes.tell(of: name) { $0.lanes.memberRemoved(name) }
             node.published.latestProbes.remove(name.text)
             node.logger.debug("member forgotten", metadata: ["name": "\(name)"])
         case .abandoned(let name):
@@ -113,6 +97,7 @@ final class EventDispatcher {
             since: node.loop.now
         )
         node.participant.stopLooking(for: name)
+        node.lanes.synchronize()
         node.evidence.forget(name)
         publish(MemberEvent.left, known, "member left")
         node.publishAnew()

@@ -8,7 +8,7 @@ import Reactor
 import Wire
 import WireSecurity
 
-/// The thread of a node: its `Participant`, and the parts that carry out what it decides.
+/// The gossip thread of a node: its `Participant`, and the parts that carry out what it decides.
 ///
 /// Packets, streams, timers and requests call `Participant`. Its outputs go to `run(_:)`. At the
 /// end of the turn, after `scheduleFlush()`, the node sends its packets in batches, publishes a new
@@ -27,6 +27,7 @@ final class NodeLoop {
     let startedAt: Instant
     private let sockets: NodeSockets
     private let resolver: Resolver
+    private let threads: TrafficThreads
 
     var participant: Participant
     var zones: LinkZones
@@ -50,16 +51,13 @@ final class NodeLoop {
     private(set) lazy var notificationOrder: NotificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
     private(set) lazy var requests = ParticipantRequests(self)
-    private(set) lazy var sender = MessageSender(self)
-    private(set) lazy var lanes = LanePool(self)
-    private(set) lazy var watch: LaneWatch = LaneWatch(self)
-    private(set) lazy var calls = NodeCalls(self)
+    private(set) lazy var lanes: LaneFeed = LaneFeed(self, threads)
+    private(set) lazy var checks: LaneChecks = LaneChecks(self)
     private(set) lazy var serf = SerfDriver(self)
     private(set) lazy var evidence = EvidenceCollector(self)
     private(set) lazy var links = LinkMeter(self)
     private(set) lazy var tester = LinkTester(self)
     private(set) lazy var dispatcher = EventDispatcher(self)
-    private(set) lazy var pingPong = delegate?.pingPong.map { PingPongDriver(self, $0) }
 
     private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
@@ -85,6 +83,7 @@ final class NodeLoop {
         self.delegate = delegate
         self.sockets = sockets
         (published, subscribers, methods) = (node.published, node.subscribers, node.methods)
+        threads = node.threads
         metrics = NodeMetrics(settings)
         startedAt = loop.now
         wallClock = WallClockOffset(
@@ -130,7 +129,7 @@ final class NodeLoop {
         sockets.warnOfBridge(settings, in: logger)
         serf.begin()
         run(participant.start(at: loop.now))
-        pingPong?.begin()
+        threads.remotes[0].postToLanes { $0.pingPong?.begin() }
         try packets.begin()
         try inbound.begin()
         publishIfChanged()
@@ -141,25 +140,28 @@ final class NodeLoop {
         checkQueuesPeriodically()
     }
 
-    /// Closes everything and ends the thread, without telling the peers (protocol §14).
+    /// Closes everything and ends the threads, without telling the peers (protocol §14).
     func shutDown() {
         outbound.shutDown()
         tester.shutDown()
         confirmations.shutDown()
         tables.shutDown()
         inbound.shutDown()
-        sender.local.shutDown()
-        sender.batches.shutDown()
-        sender.streams.shutDown()
-        calls.shutDown()
-        methods.close()
-        lanes.shutDown()
+        checks.shutDown()
         joins.shutDown()
         packets.shutDown()
         departure.end(with: .failure(.stopped))
         requests.shutDown()
         serf.shutDown()
-        subscribers.finish()
+        // The port closes first: a peer whose lane ends dials it, to find out if the node is gone.
+        loop.remote.whenClosed { [threads, methods, subscribers] in
+            threads.ask {
+                $0.shutDown()
+            } then: { _ in
+                methods.close()
+                subscribers.finish()
+            }
+        }
         loop.stop()
         // Requests that are still in the mailbox find no node, and drop their promises.
         loop.resident = nil
@@ -168,6 +170,7 @@ final class NodeLoop {
     /// Carries out the outputs of `Participant`; the only switch over `Output`.
     func run(_ outputs: [Output]) {
         guard !outputs.isEmpty else { return }
+        lanes.synchronize()
         for output in outputs {
             switch output {
             case .sendPacket(let payload, let endpoint, let checksum):
@@ -193,17 +196,10 @@ final class NodeLoop {
             case .observed(let observation):
                 links.observe(observation)
                 evidence.observe(observation)
-            case .watch(let names): watch.watch(names)
+            case .watch(let names): lanes.tellAll { $0.watch.watch(names) }
             }
         }
         scheduleFlush()
-    }
-
-    /// Every other member that is alive or suspect, sorted by name.
-    func otherMembers() -> [Membership.Member] {
-        participant.members
-            .filter { ($0.state == .alive || $0.state == .suspect) && $0.name != participant.name }
-            .sorted { $0.name < $1.name }
     }
 
     /// Reads the participant where it lies.
@@ -220,7 +216,6 @@ final class NodeLoop {
         loop.atEndOfTurn { [self] in
             confirmations.acceptIfGossipHasArrived()
             isFlushScheduled = false
-            lanes.flush()
             relay.flush()
             packets.flush()
             publishIfChanged()
@@ -240,15 +235,6 @@ final class NodeLoop {
         )
     }
 
-    /// Whether a member takes messages and calls: it lives, or may be restarting after a crash.
-    func isAddressable(_ member: Membership.Member) -> Bool {
-        switch member.state {
-        case .alive, .suspect: true
-        case .dead: participant.awaitedUntil(member.name).map { loop.now < $0 } ?? false
-        case .left: false
-        }
-    }
-
     /// Publishes a snapshot at the end of this turn, though the member table has not changed.
     func publishAnew() {
         versionBase &+= 1
@@ -260,6 +246,7 @@ final class NodeLoop {
     ///
     /// Call this before a request is answered, so that the snapshot shows its effect.
     func publishIfChanged() {
+        lanes.synchronize()
         let tableVersion = inspect { $0.tableVersion }
         guard tableVersion != publishedTableVersion else { return }
         publishedTableVersion = tableVersion
@@ -294,7 +281,6 @@ final class NodeLoop {
     private func arm() {
         let next = min(
             inspect { $0.nextDeadline } ?? .distantFuture,
-            pingPong?.nextDeadline ?? .distantFuture,
             serf.nextDeadline ?? .distantFuture
         )
         guard next < .distantFuture else { return }
@@ -321,7 +307,6 @@ final class NodeLoop {
         if participant.statistics.gossipRounds != rounds {
             metrics.gossipEnded(MonotonicClock.now - begun)
         }
-        pingPong?.advance(to: now)
         serf.advance(to: now)
         scheduleFlush()
     }
@@ -353,10 +338,9 @@ final class NodeLoop {
             let (bytes, least) = (settings.udpBufferSize, settings.udpBufferSize + shortage)
             return .failure(.packetsTooSmall(bytes: bytes, least: least))
         }
-        let former = framing.laneKeys
         keyring = changed
         framing = changedFraming
-        lanes.keysChanged(from: former)
+        lanes.tellAll { $0.adopt(changedFraming) }
         run(participant.setPacketOverhead(framing.packetEncoder.overhead))
         quarantine.releaseAll()
         logger.info(

@@ -92,7 +92,7 @@ final class ParticipantRequests {
         defer { node.scheduleFlush() }
         do throws(BroadcastRefusal) {
             node.run(try node.participant.broadcast(payload, for: nextRequest()))
-            return .success(node.otherMembers().count)
+            return .success(node.participant.directory.others.count)
         } catch {
             return BroadcastError(error).map { .failure($0) } ?? .success(0)
         }

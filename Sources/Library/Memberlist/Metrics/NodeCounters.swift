@@ -3,7 +3,7 @@
 import Counting
 import Wire
 
-/// The counters of a node since its start, for the node's thread only.
+/// The counters of a node since its start; traffic threads add theirs from time to time.
 struct NodeCounters {
     /// The plain counters; each has a row in `metrics`.
     enum Name: Int, CaseIterable {
@@ -31,6 +31,13 @@ struct NodeCounters {
 
     /// Counts a drop for `reason`, a name in kebab-case.
     mutating func drop(_ reason: String) { drops[reason, default: 0] += 1 }
+
+    mutating func add(_ other: NodeCounters) {
+        values = zip(values, other.values).map(+)
+        drops.merge(other.drops, uniquingKeysWith: +)
+        messages.add(other.messages)
+        outcomes.add(other.outcomes)
+    }
 }
 
 extension NodeCounters {
@@ -179,6 +186,8 @@ struct MessageCounts {
         values[Self.index(direction, carrier, type)] &+= 1
     }
 
+    mutating func add(_ other: MessageCounts) { values = zip(values, other.values).map(&+) }
+
     static let metric: Metric<Self> = .counter(
         "gossip_messages",
         "Messages by type, direction and carrier.",
@@ -232,10 +241,10 @@ struct MessageCounts {
 /// Counts the gateway's durable messages, which travel as calls, among the messages of lanes.
 extension Node {
     package func countDurable(sent copies: Int, bytes: Int) {
-        post { $0.sender.count(sent: copies, bytes: bytes, by: .lane) }
+        threads.remotes[0].postToLanes { $0.sender.count(sent: copies, bytes: bytes, by: .lane) }
     }
 
     package func countDurable(received messages: Int) {
-        post { $0.counters[.laneMessagesReceived] += UInt64(messages) }
+        threads.remotes[0].postToLanes { $0.counters[.laneMessagesReceived] += UInt64(messages) }
     }
 }

@@ -129,7 +129,7 @@ extension NodeLoop {
     func publishMetricsPeriodically() {
         metrics.publish(self)
         loop.schedule(at: loop.now + NodeMetrics.interval) { [weak self] in
-            self?.publishMetricsPeriodically()
+            self?.lanes.collectFigures { $0.publishMetricsPeriodically() }
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Membership
+import Wire
 
 /// Gossips a message to the cluster (protocol §12.3).
 extension Node {
@@ -46,7 +47,45 @@ extension Node {
     ) async -> Result<Int, BroadcastError> {
         await answer(ifStopped: .failure(.stopped)) { node, answer in
             guard claim.take() else { return answer.fulfil(.failure(.cancelled)) }
-            answer.fulfil(node.sender.broadcastToAll(payload))
+            node.broadcastToAll(payload, answer)
+        }
+    }
+}
+
+extension NodeLoop {
+    /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
+    ///
+    /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
+    /// them, members without lanes get packets of their own: as many as gossip would send.
+    fileprivate func broadcastToAll(
+        _ payload: [UInt8],
+        _ answer: Promise<Result<Int, BroadcastError>>
+    ) {
+        let others: [Membership.Member] = participant.directory.others
+        let byLane: [Membership.Member] =
+            settings.lanes ? others.filter(LanePool.announcesLanes) : []
+        guard !byLane.isEmpty else { return answer.fulfil(requests.queueBroadcast(payload)) }
+        let limit: Int = inspect { $0.broadcastLimit }
+        guard payload.count <= limit else {
+            return answer.fulfil(.failure(.payloadTooLarge(limit: limit)))
+        }
+        let byPacket: [String] = others.filter { !LanePool.announcesLanes($0) }.shuffled()
+            .prefix(inspect { $0.transmitLimit }).map(\.name.text)
+        let threads: TrafficThreads = lanes.threads
+        threads.ask {
+            $0.sender.broadcast(payload, to: byLane)
+        } then: { results in
+            guard !results.isEmpty else { return }
+            let refused: Int = results.reduce(0, +)
+            guard refused < byLane.count else {
+                return answer.fulfil(.failure(.queueFull(limit: StreamSends.waitingLimit)))
+            }
+            if !byPacket.isEmpty {
+                threads.send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) {
+                    _ in
+                }
+            }
+            answer.fulfil(.success(others.count - refused))
         }
     }
 }

@@ -73,7 +73,7 @@ extension Node {
     ) async throws -> Value {
         guard !Task.isCancelled else { throw CallError.cancelled }
         let order = CallOrder(member, method, body: [], isStreamed: true, timeout: timeout)
-        let (id, handle) = nextCall()
+        let (id, handle) = nextCall(to: order.member)
         let call = ClientCall(handle, to: member)
         start(id, order) { call.receive($0) }
         return try await withThrowingTaskGroup(of: Void.self) { group in
@@ -175,25 +175,27 @@ extension Node {
 extension Node {
     /// Calls a method of a member.
     ///
-    /// `listener` receives the events of the call on the node's thread; it must not block.
+    /// `listener` receives the events of the call on the member's traffic thread; it must not block.
     package func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
-        let (id, handle) = nextCall()
+        let (id, handle) = nextCall(to: order.member)
         start(id, order, listener)
         return handle
     }
 
-    /// The node's loop, for sockets whose bytes travel in calls; nothing on it may block.
-    package var loop: LoopRemote? { remote }
+    /// The traffic threads, which a gateway shares for its own sockets; nothing on them may block.
+    package var loops: [LoopRemote] { threads.remotes }
 
     /// The ID and the handle of a new call, for `start(_:_:_:)`.
-    private func nextCall() -> (CallID, CallHandle) {
+    private func nextCall(to member: String) -> (CallID, CallHandle) {
         let id = CallID.outgoing(lastCall.add(1, ordering: .relaxed).newValue)
-        return (id, CallHandle(id, on: remote))
+        return (id, CallHandle(id, on: threads.remote(of: member)))
     }
 
     private func start(_ id: CallID, _ order: CallOrder, _ listener: @escaping CallListener) {
         let observer = CallObserver(listener)
-        // Without `postToNode`, which would need a second closure for each call.
-        remote.post { ($0.resident as? NodeLoop)?.calls.call(id, order, observer) }
+        // Without `postToLanes`, which would need a second closure for each call.
+        threads.remote(of: order.member).post {
+            ($0.resident as? LaneLoop)?.calls.call(id, order, observer)
+        }
     }
 }

@@ -4,13 +4,15 @@ public import Logging
 import Reactor
 import Synchronization
 
-/// One member of a memberlist cluster, with its own sockets and its own thread.
+/// One member of a memberlist cluster, with its own sockets and its own threads.
 ///
 /// A node gossips, detects failures and answers its peers until ``shutdown()``, even if the program
 /// holds no reference to it any more. Any thread may use it. The node never waits for its users: a
 /// sequence that is not read ends instead.
 public final class Node: Sendable {
+    /// The gossip thread.
     let remote: LoopRemote
+    let threads: TrafficThreads
     let published: Published
     let subscribers: Subscribers
     let methods = MethodTable()
@@ -27,8 +29,14 @@ public final class Node: Sendable {
     /// If the system chose the port, it is the chosen one.
     public let boundAddress: String
 
-    private init(_ settings: NodeSettings, _ sockets: NodeSockets, on loop: EventLoop) {
+    private init(
+        _ settings: NodeSettings,
+        _ sockets: NodeSockets,
+        on loop: EventLoop,
+        beside traffic: [LoopThread]
+    ) {
         remote = loop.remote
+        threads = TrafficThreads(traffic.map(\.remote))
         published = Published(settings)
         subscribers = Subscribers(bufferLimit: settings.handoffQueueDepth)
         speaksSerf = settings.speaksSerf
@@ -112,14 +120,27 @@ public final class Node: Sendable {
         try settings.validate()
         let result: Result<Started, NodeStartError> = await withCheckedContinuation { caller in
             do throws(Errno) {
+                var threads: [LoopThread] = []
+                for number in 1...settings.trafficThreads {
+                    threads.append(try LoopThread(name: "traffic-\(number)"))
+                }
+                let traffic: [LoopThread] = threads
                 let resolver = try Resolver()
                 _ = try LoopThread.start(name: "memberlist") { loop in
                     loop.gathersWakes = true
                     do throws(NodeStartError) {
-                        let started = try begin(settings, logger, resolver, on: loop, prepare)
+                        let started = try begin(
+                            settings,
+                            logger,
+                            resolver,
+                            on: loop,
+                            traffic,
+                            prepare
+                        )
                         caller.resume(returning: .success(started))
                     } catch {
                         resolver.stop()
+                        for thread in traffic { thread.remote.postToLanes { $0.shutDown() } }
                         loop.stop()
                         caller.resume(returning: .failure(error))
                     }
@@ -137,10 +158,11 @@ public final class Node: Sendable {
         _ logger: Logger,
         _ resolver: Resolver,
         on loop: EventLoop,
+        _ traffic: [LoopThread],
         _ prepare: Preparation<Started>
     ) throws(NodeStartError) -> Started {
         let (keyring, sockets) = (try settings.keyring(), try NodeSockets(settings))
-        let node = Node(settings, sockets, on: loop)
+        let node = Node(settings, sockets, on: loop, beside: traffic)
         let (delegate, started) = prepare(node)
         let resident = NodeLoop(
             of: node,
@@ -153,6 +175,11 @@ public final class Node: Sendable {
             logger: logger
         )
         loop.resident = resident
+        do throws(Errno) {
+            try LaneLoop.start(traffic, beside: resident, of: node)
+        } catch {
+            throw .system(operation: "start a thread", errno: error.code)
+        }
         do throws(Errno) {
             try resident.begin()
         } catch {
@@ -168,9 +195,11 @@ public final class Node: Sendable {
     /// Returns when the sockets are closed, so that another program can use the port. Calls that
     /// still wait fail with `stopped`, and sequences end. A second shutdown does nothing.
     public func shutdown() async {
-        await withCheckedContinuation { continuation in
-            remote.whenClosed { continuation.resume() }
-            post { $0.shutDown() }
+        post { $0.shutDown() }
+        for thread in threads.remotes + [remote] {
+            await withCheckedContinuation { continuation in
+                thread.whenClosed { continuation.resume() }
+            }
         }
     }
 
@@ -245,8 +274,10 @@ extension Node {
     package func report(completion: @escaping @Sendable (NodeReport?) -> Void) {
         let answer = Promise(ifNodeEnds: nil, completion)
         post { node in
-            node.metrics.publish(node)
-            answer.fulfil(node.report)
+            node.lanes.collectFigures { node in
+                node.metrics.publish(node)
+                answer.fulfil(node.report)
+            }
         }
     }
 }

@@ -6,8 +6,10 @@ package import Serf
 
 /// The program around a node, as the node sees it; the gateway is one.
 ///
-/// The node gets its delegate at the start, so the delegate misses nothing. All methods run on the
-/// node's thread, in order, and must not block.
+/// The node gets its delegate at the start, so the delegate misses nothing. No method may block.
+///
+/// Calls, the messages of lanes and the node's own messages come on the traffic thread of their
+/// member, in order. All else comes on the gossip thread, in order.
 package protocol NodeDelegate: Sendable {
     /// Members from before a restart, each with its `ip:port`.
     ///
@@ -151,6 +153,6 @@ package struct ManualAcknowledgement: Sendable {
 
     /// Says that the message, and each earlier one of its sender, is stored.
     package func acknowledge() {
-        node.postToNode { [receipt, peer] in $0.lanes.accept(through: receipt, from: peer) }
+        node.postToLanes { [receipt, peer] in $0.lanes.accept(through: receipt, from: peer) }
     }
 }

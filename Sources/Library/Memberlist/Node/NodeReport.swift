@@ -56,7 +56,7 @@ public struct NodeReport: Sendable {
 extension NodeLoop {
     var report: NodeReport {
         let local = participant.local
-        let readings = Readings(Self.allMetrics, of: self)
+        let readings = Readings(Self.allMetrics, of: self) + lanes.readings
         return NodeReport(
             name: local.name.text,
             advertisedAddress: zones.text(of: local.endpoint),
@@ -93,8 +93,6 @@ extension NodeLoop {
         MembershipStatistics.metrics.map {
             $0.of { (node: NodeLoop) in node.participant.statistics }
         },
-        LanePool.metrics.map { $0.of { (node: NodeLoop) in node.lanes } },
-        CallCounts.metrics.map { $0.of { (node: NodeLoop) in node.calls.counts } },
         ownMetrics,
     ].flatMap { $0 }
 
@@ -131,14 +129,14 @@ extension NodeLoop {
     private static let queues: [Metric<NodeLoop>.Series] = [
         queue("broadcasts") { $0.participant.queuedBroadcasts },
         queue("user-broadcasts") { $0.participant.queuedUserBroadcasts },
-        queue("calls") { $0.calls.count },
+        queue("calls") { $0.lanes.sum(of: \.calls) },
         queue("inbound-streams") { $0.inbound.count },
         queue("outbound-streams") { $0.outbound.count },
-        queue(.messagesWaiting) { $0.sender.streams.waitingCopies },
-        queue("messages-under-way") { $0.sender.streams.openStreams },
+        queue(.messagesWaiting) { $0.lanes.sum(of: \.waitingCopies) },
+        queue("messages-under-way") { $0.lanes.sum(of: \.openStreams) },
         // A released name: it counts the peers of streams, not lanes.
-        queue("message-lanes") { $0.sender.streams.peers },
-        queue("lane-copies-under-way") { $0.lanes.copiesUnderWay },
+        queue("message-lanes") { $0.lanes.sum(of: \.streamPeers) },
+        queue("lane-copies-under-way") { $0.lanes.sum(of: \.laneCopies) },
         queue("pings") { $0.requests.openPings },
         queue("push-pulls") { $0.inbound.pushPulls },
         queue("suspicions") { $0.participant.runningSuspicions },
@@ -162,7 +160,7 @@ extension CountName {
 extension Readings {
     /// The numbers of a node; without a report its metrics are only declared.
     package init(_ report: NodeReport?) {
-        self.init(NodeLoop.allMetrics, of: nil)
+        self = Readings(NodeLoop.allMetrics, of: nil) + Readings(LaneLoop.metrics, of: nil)
         for count in report?.counters ?? [] { counters[count.name] = count.value }
         for count in report?.queues ?? [] { gauges[count.name] = count.value }
     }

@@ -38,7 +38,7 @@ final class BatchQueue {
     /// How long to wait for room among the streams, or in the node's own inbox.
     private static let retryPause: Duration = .milliseconds(5)
 
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     private let member: Membership.Member
     /// `nil` once the sender has its answer, so that a silent recipient holds no other's payloads.
     private var batch: OutgoingBatch?
@@ -57,7 +57,7 @@ final class BatchQueue {
     /// How many of these the peer's system has received.
     private var sentOnLane: Int = 0
 
-    init(for member: Membership.Member, on node: NodeLoop) {
+    init(for member: Membership.Member, on node: LaneLoop) {
         self.member = member
         self.node = node
     }
@@ -83,7 +83,7 @@ final class BatchQueue {
         let message = batch.messages[copies[next].message]
         var recipient = recipient(of: message)
         if case .lane = recipient.path {
-            guard let present = node.participant.member(member.name), present.state != .left else {
+            guard let present = node.members[member.name], present.state != .left else {
                 return failRest()
             }
             if let peer = node.lanes.peer(present) {
@@ -104,7 +104,7 @@ final class BatchQueue {
     /// Returns the recipient's present address and path.
     private func recipient(of message: BatchMessage) -> OutgoingMessage.Recipient {
         node.sender.recipient(
-            node.participant.member(member.name) ?? member,
+            node.members[member.name] ?? member,
             bytes: message.payload.count,
             reliable: message.isReliable
         )
@@ -119,7 +119,7 @@ final class BatchQueue {
         next = copies.count
     }
 
-    /// Goes on in a later turn, so that a long batch does not hold up the node's thread.
+    /// Goes on in a later turn, so that a long batch does not hold up its thread.
     private func pause(for time: Duration = .zero) {
         guard case .idle = activity, next < copies.count else { return }
         activity = .paused
@@ -365,7 +365,7 @@ final class BatchQueue {
     /// Reports the copies; from now on the queue only counts what becomes of those on the lane.
     func leaveBatch(addingTo result: inout BatchResult) {
         let waitsForDelivery = batch?.confirm == .delivered
-        let path: MessagePath = member.name == node.participant.name ? .local : .lane
+        let path: MessagePath = member.name == node.name ? .local : .lane
         for (position, copy) in copies.enumerated() {
             switch copy.status {
             case .delivered:

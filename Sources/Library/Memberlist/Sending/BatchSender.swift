@@ -3,82 +3,104 @@
 import Determinism
 import Membership
 import Reactor
+import Synchronization
 import Wire
 
-/// Checks batches, and keeps those in progress within limits.
+/// Checks batches, and hands each traffic thread the copies for its members.
 final class BatchSender {
-    /// Batches in progress; a further one is refused.
-    private static let batchLimit: Int = 4_096
-    /// Copies of all batches in progress; a batch beyond is refused.
-    private static let copyLimit: Int = 4 * BatchOrder.copyLimit
-    /// Bytes of their payloads; a batch beyond is refused, unless it is the only one.
-    private static let byteLimit: Int = 64 << 20
+    /// The copies of a batch for one recipient.
+    private struct Share: Sendable {
+        let member: Membership.Member
+        /// The indices of its messages.
+        var messages: [Range<Int>] = []
+    }
 
-    private unowned let node: NodeLoop
-    private var batches: [UInt64: OutgoingBatch] = [:]
-    private var lastNumber: UInt64 = 0
-    private var copies: Int = 0
-    private var bytes: Int = 0
+    private unowned let node: LaneLoop
+    private var batches: Slots<OutgoingBatch> = Slots()
 
-    init(_ node: NodeLoop) { self.node = node }
+    init(_ node: LaneLoop) { self.node = node }
 
-    /// Sends a batch, and calls `completion` once, perhaps before this returns.
+    /// Sends a batch, and calls `completion` once, on any traffic thread, perhaps at once.
     func send(
         _ order: BatchOrder,
-        _ completion: @escaping (Result<BatchResult, BatchError>) -> Void
+        _ completion: @escaping @Sendable (Result<BatchResult, BatchError>) -> Void
     ) {
         guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
-        let queues: [BatchQueue]
+        let (shares, copies): ([Share], Int)
         do throws(BatchError) {
-            queues = try self.queues(for: order.messages)
+            (shares, copies) = try self.shares(of: order.messages)
         } catch {
             return completion(.failure(error))
         }
-        let count = queues.reduce(0) { $0 + $1.count }
-        let size = order.messages.reduce(0) { $0 + $1.payload.count }
-        guard batches.count < Self.batchLimit, copies + count <= Self.copyLimit,
-            batches.isEmpty || bytes + size <= Self.byteLimit
-        else {
+        let bytes: Int = order.messages.reduce(0) { $0 + $1.payload.count }
+        let threads: TrafficThreads = node.threads
+        guard threads.batchLoad.take(copies: copies, bytes: bytes) else {
             node.counters.drop("relay-overloaded")
             return completion(.failure(.overloaded))
         }
-        lastNumber += 1
-        let batch = OutgoingBatch(order, queues, on: node.loop) { [self, lastNumber] result in
-            batches[lastNumber] = nil
-            copies -= count
-            bytes -= size
-            completion(.success(result))
+        let results: Gathering<BatchResult> = Gathering { parts in
+            threads.batchLoad.release(copies: copies, bytes: bytes)
+            completion(.success(BatchResult(joining: parts)))
         }
-        batches[lastNumber] = batch
-        copies += count
-        bytes += size
-        batch.start()
+        let parts = Dictionary(grouping: shares) { threads.index(of: $0.member.name.text) }
+        for (index, part) in parts {
+            let answer = Promise<BatchResult?>(ifNodeEnds: nil) {
+                results.add($0 ?? Self.stopped(part, of: order))
+            }
+            guard index != node.index else {
+                start(order, part, answer)
+                continue
+            }
+            threads.remotes[index].postToLanes { $0.sender.batches.start(order, part, answer) }
+        }
+    }
+
+    private func start(_ order: BatchOrder, _ shares: [Share], _ answer: Promise<BatchResult?>) {
+        let queues: [BatchQueue] = shares.map { share in
+            let queue = BatchQueue(for: share.member, on: node)
+            for range in share.messages { queue.append(range) }
+            return queue
+        }
+        let batch = OutgoingBatch(order, queues, on: node.loop)
+        let slot: Int = batches.insert(batch)
+        batch.start { [self] result in
+            batches.remove(at: slot)
+            answer.fulfil(result)
+        }
+    }
+
+    /// The result of copies whose thread has ended before it came to them.
+    private static func stopped(_ shares: [Share], of order: BatchOrder) -> BatchResult {
+        let copies: [BatchResult.Incomplete] = shares.flatMap { share in
+            share.messages.joined().map { index in
+                let bytes: Int = order.messages[index].payload.count
+                return .init(index: index, delivery: .stopped(to: share.member, bytes: bytes))
+            }
+        }
+        return BatchResult(failed: copies.count, incomplete: copies)
     }
 
     /// Fails the copies that are not sent, because the node shuts down.
-    func shutDown() {
-        for batch in Array(batches.values) { batch.end(with: .stopped) }
-    }
+    func shutDown() { for batch in batches.all { batch.end(with: .stopped) } }
 
     /// Checks every message, and sorts the copies by recipient.
-    private func queues(for messages: [BatchMessage]) throws(BatchError) -> [BatchQueue] {
-        var queues: [BatchQueue] = []
-        var byName: [MemberName: BatchQueue] = [:]
-        func queue(for member: Membership.Member) -> BatchQueue {
-            if let queue = byName[member.name] { return queue }
-            let queue = BatchQueue(for: member, on: node)
-            byName[member.name] = queue
-            queues.append(queue)
-            return queue
+    private func shares(of messages: [BatchMessage]) throws(BatchError) -> ([Share], copies: Int) {
+        var shares: [Share] = []
+        var byName: [MemberName: Int] = [:]
+        func share(of member: Membership.Member) -> Int {
+            if let known = byName[member.name] { return known }
+            byName[member.name] = shares.count
+            shares.append(Share(member: member))
+            return shares.count - 1
         }
         let sender = node.sender
         // Looked up once: it sorts the whole table.
-        lazy var others = node.otherMembers().map(queue)
+        lazy var others = node.members.others.map(share)
         var (index, copies): (Int, Int) = (0, 0)
         // Consecutive messages for the same recipients share one lookup.
         while index < messages.count {
             let (first, recipients): (Int, Recipients) = (index, messages[index].recipients)
-            var targets: [BatchQueue] = []
+            var targets: [Int] = []
             repeat {
                 do throws(SendError) {
                     try sender.checkSize(
@@ -90,7 +112,7 @@ final class BatchSender {
                         targets =
                             switch recipients {
                             case .everyoneElse: others
-                            case .named(let names): try sender.members(named: names, queue)
+                            case .named(let names): try sender.members(named: names, share)
                             }
                     }
                 } catch {
@@ -102,9 +124,50 @@ final class BatchSender {
                 }
                 index += 1
             } while index < messages.count && recipients.isSpelled(like: messages[index].recipients)
-            for target in targets { target.append(first..<index) }
+            for target in targets { shares[target].messages.append(first..<index) }
         }
-        return queues
+        return (shares, copies)
+    }
+}
+
+/// Keeps the batches in progress within limits, on all traffic threads together.
+final class BatchLoad: Sendable {
+    /// Batches in progress; a further one is refused.
+    private static let batchLimit: Int = 4_096
+    /// Copies of all batches in progress; a batch beyond is refused.
+    private static let copyLimit: Int = 4 * BatchOrder.copyLimit
+    /// Bytes of their payloads; a batch beyond is refused, unless it is the only one.
+    private static let byteLimit: Int = 64 << 20
+
+    private let load: Mutex<(batches: Int, copies: Int, bytes: Int)> = Mutex((0, 0, 0))
+
+    func take(copies: Int, bytes: Int) -> Bool {
+        load.withLock { load in
+            guard load.batches < Self.batchLimit, load.copies + copies <= Self.copyLimit,
+                load.batches == 0 || load.bytes + bytes <= Self.byteLimit
+            else { return false }
+            load = (load.batches + 1, load.copies + copies, load.bytes + bytes)
+            return true
+        }
+    }
+
+    func release(copies: Int, bytes: Int) {
+        load.withLock { $0 = ($0.batches - 1, $0.copies - copies, $0.bytes - bytes) }
+    }
+}
+
+extension BatchResult {
+    fileprivate init(joining parts: [BatchResult]) {
+        self.init()
+        for part in parts {
+            sent += part.sent
+            delivered += part.delivered
+            failed += part.failed
+            pending += part.pending
+            incomplete += part.incomplete
+            detours.merge(part.detours) { $1 }
+        }
+        incomplete.sort { $0.index < $1.index }
     }
 }
 
@@ -131,7 +194,7 @@ extension [String] {
     }
 }
 
-/// A batch on its way: its messages, a queue for each recipient, and one timer for all.
+/// A batch on one thread: its messages, a queue for each recipient, and one timer for all.
 final class OutgoingBatch: DeadlineHandler {
     let messages: [BatchMessage]
     let confirm: Confirmation
@@ -148,23 +211,18 @@ final class OutgoingBatch: DeadlineHandler {
     private var completion: ((BatchResult) -> Void)?
     private var timer: TimerID?
 
-    init(
-        _ order: BatchOrder,
-        _ queues: [BatchQueue],
-        on loop: EventLoop,
-        _ completion: @escaping (BatchResult) -> Void
-    ) {
+    init(_ order: BatchOrder, _ queues: [BatchQueue], on loop: EventLoop) {
         (messages, confirm) = (order.messages, order.confirm)
         (startedAt, deadline) = (loop.now, loop.now + order.timeout)
         self.queues = queues
         self.loop = loop
-        self.completion = completion
         openQueues = queues.count
     }
 
     var elapsed: Duration { loop.now - startedAt }
 
-    func start() {
+    func start(_ completion: @escaping (BatchResult) -> Void) {
+        self.completion = completion
         guard openQueues > 0 else { return complete() }
         timer = loop.schedule(at: deadline, for: self)
         for queue in queues { queue.start(in: self) }
@@ -192,7 +250,6 @@ final class OutgoingBatch: DeadlineHandler {
         if let timer { loop.cancel(timer) }
         var result = BatchResult(detours: detours)
         for queue in queues { queue.leaveBatch(addingTo: &result) }
-        result.incomplete.sort { $0.index < $1.index }
         completion(result)
     }
 }

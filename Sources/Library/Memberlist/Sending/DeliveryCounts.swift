@@ -22,6 +22,11 @@ struct DeliveryCounts {
         sent[Self.index(path)] += UInt64(copies)
     }
 
+    mutating func add(_ other: DeliveryCounts) {
+        sent = zip(sent, other.sent).map(+)
+        failed.merge(other.failed) { $0.merging($1, uniquingKeysWith: +) }
+    }
+
     static let metric: Metric<Self> = .counter(
         "message_copies",
         "Copies of messages, one for each recipient, by result.",

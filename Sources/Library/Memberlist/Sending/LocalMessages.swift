@@ -12,13 +12,13 @@ final class LocalMessages {
     /// Receives the last status of messages that were `sent`.
     typealias Completion = (DeliveryStatus, DeliveryFailure?) -> Void
 
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     /// Whether messages end as `delivered`; in a program with the library they end as `sent`.
     let areConfirmed: Bool
     private var waiting: [UInt64: Completion] = [:]
     private var lastNumber: UInt64 = 0
 
-    init(_ node: NodeLoop) {
+    init(_ node: LaneLoop) {
         self.node = node
         areConfirmed = node.delegate?.confirmsOwnMessages ?? false
     }
@@ -28,7 +28,7 @@ final class LocalMessages {
             payload: payload,
             source: nil,
             path: .local,
-            sender: node.participant.name.text,
+            sender: node.name.text,
             topic: topic
         )
     }
@@ -43,11 +43,11 @@ final class LocalMessages {
         lastNumber += 1
         let (number, remote): (UInt64, LoopRemote) = (lastNumber, node.loop.remote)
         let storage: OwnMessageStorage? = node.delegate?.receive(own: messages) { isStored in
-            remote.postToNode { $0.sender.local.complete(number, isStored: isStored) }
+            remote.postToLanes { $0.sender.local.complete(number, isStored: isStored) }
         }
         if case .refused(let failure) = storage { return (.failed, failure) }
         if storage == .pending { waiting[number] = completion }
-        for message in messages { node.dispatcher.announce(own: message) }
+        for message in messages { node.announce(own: message) }
         return (areConfirmed && storage == .stored ? .delivered : .sent, nil)
     }
 

@@ -3,6 +3,7 @@
 import Determinism
 import Membership
 import Messaging
+import Reactor
 import Wire
 
 /// Sends the application's messages (protocol §17: SendReliable, SendBestEffort).
@@ -10,12 +11,14 @@ import Wire
 /// `send(_:_:)` finds the recipients and chooses how each copy travels: by lane, by a stream of its
 /// own, as a packet, or within this node. `OutgoingMessage` keeps the state of the copies.
 final class MessageSender {
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     let streams: StreamSends
     let batches: BatchSender
     let local: LocalMessages
+    /// The copies whose packets are with the gossip thread, which has the socket.
+    private var packets: Slots<MessageCopy> = Slots()
 
-    init(_ node: NodeLoop) {
+    init(_ node: LaneLoop) {
         self.node = node
         streams = StreamSends(node)
         batches = BatchSender(node)
@@ -25,28 +28,59 @@ final class MessageSender {
     /// The largest payload of one packet: the packet's size less the type byte, the checksum, the
     /// label and the encryption.
     private var bestEffortLimit: Int {
-        node.participant.settings.udpBufferSize - 1 - Checksum.headerBytes
+        node.settings.udpBufferSize - 1 - Checksum.headerBytes
             - node.framing.packetEncoder.overhead
     }
 
-    /// Sends one message, and calls `completion` once, perhaps before this returns.
+    /// Sends one message, and calls `completion` once, on any traffic thread, perhaps at once.
     func send(
         _ order: SendOrder,
-        _ completion: @escaping (Result<[Delivery], SendError>) -> Void
+        _ completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
         guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
-        let recipients: [OutgoingMessage.Recipient]
+        let members: [Membership.Member]
         do throws(SendError) {
             try checkSize(of: order.payload, reliable: order.reliable, hasTopic: order.topic != nil)
-            recipients = try self.recipients(of: order)
+            members = try self.members(of: order.recipients)
         } catch {
             return completion(.failure(error))
         }
+        guard members.allSatisfy({ node.owns($0.name) }) else {
+            return SplitMessage.send(order, to: members, by: node.threads) {
+                completion(.success($0))
+            }
+        }
+        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: order)
         guard hasRoom(for: recipients, bytes: order.payload.count) else {
             node.counters.drop("relay-overloaded")
             return completion(.failure(.overloaded))
         }
         start(order, to: recipients) { completion(.success($0)) }
+    }
+
+    /// Sends this thread's copies of a message that was checked; without room, they fail.
+    func send(
+        _ order: SendOrder,
+        to members: [Membership.Member],
+        _ completion: @escaping ([Delivery]) -> Void
+    ) {
+        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: order)
+        guard !hasRoom(for: recipients, bytes: order.payload.count) else {
+            return start(order, to: recipients, completion)
+        }
+        node.counters.drop("message-overloaded")
+        let message = OutgoingMessage(order, to: recipients, on: node, completion)
+        for index in recipients.indices {
+            MessageCopy(message: message, index: index).update(.failed, .overloaded)
+        }
+    }
+
+    /// Fails what is not sent and is on no lane, because the node shuts down.
+    func shutDown() {
+        local.shutDown()
+        batches.shutDown()
+        streams.shutDown()
+        for copy in packets.all { copy.message.abandon() }
     }
 
     func checkSize(of payload: [UInt8], reliable: Bool, hasTopic: Bool) throws(SendError) {
@@ -68,13 +102,7 @@ final class MessageSender {
             switch recipient.path {
             case .lane: sendByLane(copy)
             case .stream: streams.queue(copy)
-            case .packet:
-                node.counters.messages.add(.sent, .packet, .user)
-                node.packets.queue(
-                    node.framing.packetEncoder.encode(packet, checksum: recipient.takesChecksum),
-                    to: recipient.endpoint,
-                    for: copy
-                )
+            case .packet: send(packet, as: copy)
             case .local:
                 let topic: MessageTopic? = order.topic.map(MessageTopic.init(checked:))
                 let own: ReceivedMessage = local.message(order.payload, topic: topic)
@@ -84,7 +112,6 @@ final class MessageSender {
         }
         streams.dialWaiting()
         message.startTimer()
-        node.scheduleFlush()
     }
 
     /// Whether the queues have room for the whole message.
@@ -103,8 +130,27 @@ final class MessageSender {
         return copies == 0 || streams.waitingCopies + copies <= StreamSends.waitingLimit
     }
 
+    private func send(_ packet: [UInt8], as copy: MessageCopy) {
+        let recipient: OutgoingMessage.Recipient = copy.recipient
+        let bytes = node.framing.packetEncoder.encode(packet, checksum: recipient.takesChecksum)
+        node.counters.messages.add(.sent, .packet, .user)
+        let slot: Int = packets.insert(copy)
+        let result = PacketResult(ifNodeEnds: .stopped) { [remote = node.loop.remote] failure in
+            remote.postToLanes {
+                $0.sender.packets.remove(at: slot)?.update(
+                    failure == nil ? .sent : .failed,
+                    failure
+                )
+            }
+        }
+        node.tellGossip { node in
+            node.packets.queue(bytes, to: recipient.endpoint, for: result)
+            node.scheduleFlush()
+        }
+    }
+
     private func sendByLane(_ copy: MessageCopy) {
-        guard let member = node.participant.member(copy.recipient.name),
+        guard let member = node.members[copy.recipient.name],
             let peer = node.lanes.peer(member)
         else { return streams.queue(copy) }
         do throws(LaneSendError) {
@@ -121,7 +167,6 @@ final class MessageSender {
         guard !copies.isEmpty else { return }
         for copy in copies { streams.queue(copy) }
         streams.dialWaiting()
-        node.scheduleFlush()
     }
 
     /// Completes a message whose deadline has come, and fails its copies that are not written.
@@ -155,30 +200,19 @@ final class MessageSender {
         node.counters[.messageBytesSent] += UInt64(bytes)
     }
 
-    /// Sends a broadcast over lanes where it can, since gossip reaches only a few members.
+    /// Queues a broadcast for those of the members that belong to this thread, or for none of them.
     ///
-    /// Gossip cannot leave out the members with lanes, which would get the payload twice. So beside
-    /// them, members without lanes get packets of their own: as many as gossip would send.
-    func broadcastToAll(_ payload: [UInt8]) -> Result<Int, BroadcastError> {
-        let others = node.otherMembers()
-        let byLane = others.filter { node.lanes.hasLanes($0) }
-        guard !byLane.isEmpty else { return node.requests.queueBroadcast(payload) }
-        let limit = node.inspect { $0.broadcastLimit }
-        guard payload.count <= limit else { return .failure(.payloadTooLarge(limit: limit)) }
-        var isQueued = byLane.allSatisfy { node.lanes.hasRoom(payload.count, for: $0.name) }
-        if isQueued {
-            var order = SendOrder(to: .named(byLane.map(\.name.text)), payload: payload)
-            order.timeout = Self.broadcastTimeout
-            // A refusal comes before `send` returns.
-            send(order) { if case .failure = $0 { isQueued = false } }
-        }
-        guard isQueued else { return .failure(.queueFull(limit: StreamSends.waitingLimit)) }
-        let byPacket = others.filter { !node.lanes.hasLanes($0) }.shuffled()
-            .prefix(node.inspect { $0.transmitLimit }).map(\.name.text)
-        if !byPacket.isEmpty {
-            send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) { _ in }
-        }
-        return .success(others.count)
+    /// Returns how many get no copy for lack of room.
+    func broadcast(_ payload: [UInt8], to members: [Membership.Member]) -> Int {
+        let own: [Membership.Member] = members.filter { node.owns($0.name) }
+        var order = SendOrder(to: .everyoneElse, payload: payload)
+        order.timeout = Self.broadcastTimeout
+        let recipients: [OutgoingMessage.Recipient] = recipients(own, of: order)
+        guard own.allSatisfy({ node.lanes.hasRoom(payload.count, for: $0.name) }),
+            hasRoom(for: recipients, bytes: payload.count)
+        else { return own.count }
+        start(order, to: recipients) { _ in }
+        return 0
     }
 
     /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
@@ -186,14 +220,15 @@ final class MessageSender {
 
     // MARK: Recipients
 
-    private func recipients(
-        of order: SendOrder
-    ) throws(SendError) -> [OutgoingMessage.Recipient] {
-        let (bytes, reliable) = (order.payload.count, order.reliable)
-        guard case .named(let names) = order.recipients else {
-            return node.otherMembers().map { recipient($0, bytes: bytes, reliable: reliable) }
-        }
-        return try members(named: names) { recipient($0, bytes: bytes, reliable: reliable) }
+    private func recipients(_ members: [Membership.Member], of order: SendOrder)
+        -> [OutgoingMessage.Recipient]
+    {
+        members.map { recipient($0, bytes: order.payload.count, reliable: order.reliable) }
+    }
+
+    private func members(of recipients: Recipients) throws(SendError) -> [Membership.Member] {
+        guard case .named(let names) = recipients else { return node.members.others }
+        return try members(named: names) { $0 }
     }
 
     /// Transforms each named member once; throws unless all take messages.
@@ -206,7 +241,7 @@ final class MessageSender {
         var found: [Value] = []
         var seen: Set<MemberName> = []
         for name in names where names.count == 1 || seen.insert(MemberName(name)).inserted {
-            guard let member = node.participant.member(MemberName(name)) else {
+            guard let member = node.members[MemberName(name)] else {
                 unknown.append(name)
                 continue
             }
@@ -237,7 +272,7 @@ final class MessageSender {
     }
 
     private func path(to member: Membership.Member, bytes: Int, reliable: Bool) -> MessagePath {
-        if member.name == node.participant.name { return .local }
+        if member.name == node.name { return .local }
         guard reliable else { return .packet }
         return bytes <= LaneLimits.messageBytes && node.lanes.carries(member) ? .lane : .stream
     }

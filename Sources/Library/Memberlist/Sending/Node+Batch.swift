@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Reactor
+
 /// Sends many messages in one call; `BatchSender` carries them out.
 extension Node {
     /// Sends messages in their order, many times faster than a call for each.
@@ -23,14 +25,25 @@ extension Node {
         timeout: Duration = .seconds(10)
     ) async throws(BatchError) -> BatchResult {
         let order = BatchOrder(messages: batch, confirm: confirm, timeout: timeout)
-        return try await request { node, answer in
-            node.sender.batches.send(order) { answer.fulfil($0) }
-        }
+        let result: Result<BatchResult, BatchError> = await Promise.wait(
+            ifNodeEnds: .failure(.stopped),
+            ifCancelled: .failure(.cancelled)
+        ) { post(order, $0) }
+        return try result.get()
     }
 
     /// Sends a batch, and waits for its result also in a cancelled task.
     package func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError> {
-        await answer(ifStopped: .failure(.stopped)) { node, answer in
+        await withCheckedContinuation { continuation in
+            post(
+                order,
+                Promise(ifNodeEnds: .failure(.stopped)) { continuation.resume(returning: $0) }
+            )
+        }
+    }
+
+    private func post(_ order: BatchOrder, _ answer: Promise<Result<BatchResult, BatchError>>) {
+        threads.remote(of: order.messages.first?.recipients).postToLanes { node in
             node.sender.batches.send(order) { answer.fulfil($0) }
         }
     }

@@ -62,20 +62,21 @@ extension Node {
     }
 
     private func deliveries(of order: SendOrder) async throws(SendError) -> [Delivery] {
-        try await request { node, answer in
-            node.sender.send(order) { answer.fulfil($0) }
-        }
+        let result: Result<[Delivery], SendError> = await Promise.wait(
+            ifNodeEnds: .failure(.stopped),
+            ifCancelled: .failure(.cancelled)
+        ) { answer in threads.send(order) { answer.fulfil($0) } }
+        return try result.get()
     }
 
     /// Sends one message.
     ///
-    /// Calls `completion` once, on the node's thread; it must not block.
+    /// Calls `completion` once, on a traffic thread; it must not block.
     package func send(
         _ order: SendOrder,
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
-        let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        post { $0.sender.send(order) { answer.fulfil($0) } }
+        threads.send(order, completion: completion)
     }
 }
 
@@ -98,7 +99,7 @@ package struct SendOrder: Sendable {
     /// Receives each change of a copy's status after the order has completed, with the copy's index
     /// in the deliveries.
     ///
-    /// Runs on the node's thread, and must not block.
+    /// Runs on a traffic thread, and must not block.
     package var progress: (@Sendable (_ index: Int, Delivery) -> Void)?
 
     package init(

@@ -53,12 +53,12 @@ final class OutgoingMessage: DeadlineHandler {
     private var completion: (([Delivery]) -> Void)?
     private var streamRequest: [UInt8]?
     private var timer: TimerID?
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
 
     init(
         _ order: SendOrder,
         to recipients: [Recipient],
-        on node: NodeLoop,
+        on node: LaneLoop,
         _ completion: @escaping ([Delivery]) -> Void
     ) {
         self.recipients = recipients

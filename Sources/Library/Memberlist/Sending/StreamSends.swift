@@ -20,7 +20,7 @@ final class StreamSends {
     /// How long a peer may take to read an ordered message, before the next one is sent.
     private static let readingTime: Duration = .seconds(1)
 
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     private var waiting = DialQueue<MessageCopy>(
         limit: concurrentStreams,
         limitPerPeer: concurrentStreamsPerPeer
@@ -31,7 +31,7 @@ final class StreamSends {
     /// Whether `dialWaiting()` runs: a stream can end before its dial returns, and calls it again.
     private var isDialling = false
 
-    init(_ node: NodeLoop) { self.node = node }
+    init(_ node: LaneLoop) { self.node = node }
 
     var waitingCopies: Int { waiting.count }
     /// Peers for which a copy waits or a stream is open.
@@ -46,7 +46,7 @@ final class StreamSends {
     func queue(_ copy: MessageCopy) {
         copy.useStream()
         // A stream would drop the topic, and the message would reach the wrong application.
-        if copy.message.topic != nil, let member = node.participant[copy.recipient.name],
+        if copy.message.topic != nil, let member = node.members[copy.recipient.name],
             LanePool.announcesLanes(member)
         {
             return copy.failWithoutLane()

@@ -21,7 +21,7 @@ struct NameVote {
         let claimant = node.zones.text(of: claimant)
         // Members that know another node by this name may not answer this one. If no other member
         // is alive, neither node has the better claim.
-        let hasOthers = node.otherMembers().contains { $0.state == .alive }
+        let hasOthers = node.participant.directory.others.contains { $0.state == .alive }
         guard votes.votes > 0 || hasOthers else { return }
         let fact = MemberObservation.Fact.nameVoted(
             isOwn: votes.isOurs,

@@ -179,6 +179,8 @@ public struct NodeSettings: Sendable {
     /// without a member `pingd`, if the result fits in 512 bytes. It is off by default because the
     /// metadata belongs to the application.
     public var lanes = false
+    /// The threads that carry lanes, messages and calls, at least 1; each member belongs to one.
+    package var trafficThreads: Int = 1
     /// Whether to find out within about a second that a member with lanes has crashed.
     ///
     /// It needs ``lanes``. The node keeps a lane to two members. If a lane ends, and the member's

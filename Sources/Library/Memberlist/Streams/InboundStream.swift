@@ -250,8 +250,8 @@ final class Acceptor: ReadinessHandler {
     }
 }
 
-/// A socket that can move from one owner on a loop to another, and closes with the last one.
-final class OwnedSocket {
+/// A socket that can move from one owner or thread to another, and closes with the last one.
+final class OwnedSocket: Sendable {
     let socket: StreamSocket
 
     init(_ socket: consuming StreamSocket) { self.socket = socket }

@@ -102,7 +102,7 @@ final class InboundStreams {
             return .reply(state) { [node] in
                 node.exchange.mergeRequest(remote, size: size, from: peer)
             }
-        case .lane(let opening): return node.lanes.answer(to: opening, from: peer)
+        case .lane(let opening): return node.lanes.answer(to: opening)
         case .ack, .error:
             // The decoder of an acceptor refuses these frames before.
             node.counters.drop("stream-unexpected-type")

@@ -16,6 +16,8 @@ struct LinkZones {
     private var zones: [AddressBytes: UInt32] = [:]
     /// The first zone that was learned, for addresses whose own zone is unknown.
     private var usual: UInt32
+    /// Grows with every change.
+    private(set) var version: UInt64 = 0
 
     var count: Int { zones.count }
 
@@ -45,6 +47,7 @@ struct LinkZones {
         if usual == 0 { usual = zone }
         guard zones.count < Self.limit || zones[address] != nil else { return }
         zones[address] = zone
+        version += 1
     }
 
     /// The address to connect or send to, with its zone if it needs one; `nil` if the endpoint has

@@ -65,7 +65,7 @@ final class PacketTransport: ReadinessHandler {
             node.run(node.participant.receive(message, from: endpoint, at: node.loop.now))
             if case .ack(let ack) = message { node.links.note(ack, from: endpoint) }
             if case .ping(let ping) = message, ping.wantsLane {
-                node.lanes.detours.dialBack(after: ping)
+                node.lanes.offer(of: ping.sourceNode) { $0.lanes.detours.dialBack(after: ping) }
             }
         }
         if node.tester.isRunning, !packet.messages.isEmpty { node.tester.hear(from: endpoint) }
@@ -86,9 +86,8 @@ final class PacketTransport: ReadinessHandler {
 
     /// Queues a framed packet, to be sent at the end of the turn.
     ///
-    /// `copy` is the copy of a message that the packet carries; it is told whether the system has
-    /// taken the packet.
-    func queue(_ bytes: [UInt8], to endpoint: Endpoint, for copy: MessageCopy? = nil) {
+    /// `copy` is given if the packet carries a copy of a message.
+    func queue(_ bytes: [UInt8], to endpoint: Endpoint, for copy: PacketResult? = nil) {
         guard var address = node.zones.socketAddress(of: endpoint) else {
             return drop(copy, "send-unusable-address", .unusableAddress)
         }
@@ -110,9 +109,9 @@ final class PacketTransport: ReadinessHandler {
         queue(node.framing.packetEncoder.encode(ping, checksum: false), to: endpoint)
     }
 
-    private func drop(_ copy: MessageCopy?, _ reason: String, _ failure: DeliveryFailure) {
+    private func drop(_ copy: PacketResult?, _ reason: String, _ failure: DeliveryFailure) {
         node.counters.drop(reason)
-        copy?.update(.failed, failure)
+        copy?.fulfil(failure)
     }
 
     /// Sends the queued packets in batches.
@@ -121,7 +120,6 @@ final class PacketTransport: ReadinessHandler {
         let copies = outbox.depart()
         defer { outbox.clear() }
         var refused: [SocketAddress] = []
-        var outcomes: [(copy: MessageCopy, failure: DeliveryFailure?)] = []
         socket.send(outbox.departing) { index, outcome in
             let (bytes, address) = outbox.departing[index]
             var failure: DeliveryFailure?
@@ -137,16 +135,17 @@ final class PacketTransport: ReadinessHandler {
                 failure = StreamFailure.dial(error).delivery
                 if error.isRemotesFault { refused.append(address) }
             }
-            if let copy = copies[index] { outcomes.append((copy, failure)) }
+            copies[index]?.fulfil(failure)
         }
         for address in refused {
             node.run(node.participant.packetRefused(by: Endpoint(address), at: node.loop.now))
         }
-        // Only now: a message that is complete may have its sender send the next one.
-        for (copy, failure) in outcomes { copy.update(failure == nil ? .sent : .failed, failure) }
         if !outbox.isEmpty { node.scheduleFlush() }
     }
 }
+
+/// Takes why the system has not taken the packet with a copy of a message, or `nil` if it has.
+typealias PacketResult = Promise<DeliveryFailure?>
 
 /// Packets that wait for the end of the turn.
 private struct PacketOutbox {
@@ -157,14 +156,14 @@ private struct PacketOutbox {
 
     private var waiting: [Packet] = []
     /// The copies of messages among `waiting`, by their indices in it.
-    private var copies: [Int: MessageCopy] = [:]
+    private var copies: [Int: PacketResult] = [:]
     /// Packets that are being sent.
     private(set) var departing: [Packet] = []
 
     var isEmpty: Bool { waiting.isEmpty }
 
     /// Returns `false` if there is no room.
-    mutating func append(_ packet: Packet, for copy: MessageCopy?) -> Bool {
+    mutating func append(_ packet: Packet, for copy: PacketResult?) -> Bool {
         guard waiting.count < Self.limit else { return false }
         if let copy { copies[waiting.count] = copy }
         waiting.append(packet)
@@ -174,7 +173,7 @@ private struct PacketOutbox {
     /// Moves the waiting packets to `departing`; `clear()` follows when they are sent.
     ///
     /// - Returns: the copies of messages among them, by their indices in `departing`.
-    mutating func depart() -> [Int: MessageCopy] {
+    mutating func depart() -> [Int: PacketResult] {
         // Two arrays take turns, so that no turn allocates a new one.
         swap(&waiting, &departing)
         defer { copies = [:] }

@@ -276,6 +276,7 @@ extension Configuration {
         settings.advertisePort = advertise.flatMap { $0.port == 0 ? nil : $0.port }
         settings.metadata = announcedMetadata
         settings.keys = keys
+        settings.trafficThreads = gateway.threads
         // With `--join-once` the daemon joins as soon as the node runs.
         settings.join = joinOnce ? [] : node.join
         var holding = settings

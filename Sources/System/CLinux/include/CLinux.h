@@ -84,6 +84,12 @@ int clinux_spawn_shell(const char *command, char *const *environment, pid_t *chi
 /// reaped, so that the number of its group stays taken.
 int clinux_exit_code(pid_t child);
 
+/// Makes a non-blocking pipe that is closed on exec, with room for `bytes` if the system allows it.
+int clinux_pipe(int ends[], int bytes);
+
+/// splice(2) that does not block.
+long clinux_splice(int from, int to, long count);
+
 /// A pointer that each thread has for itself; NULL until it is set.
 void clinux_set_thread_pointer(void *pointer);
 void *clinux_thread_pointer(void);

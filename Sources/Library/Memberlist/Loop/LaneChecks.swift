@@ -7,9 +7,10 @@ import Messaging
 import Reactor
 import Wire
 
-/// Pings members over a stream after they have hung up on a lane's opening.
+/// Sends the pings that lanes need, on the gossip thread.
 ///
-/// A program without lanes answers the ping; a TCP forwarder without its member hangs up again.
+/// A member that has hung up on an opening is pinged over a stream. A program without lanes answers
+/// the ping; a TCP forwarder without its member hangs up again.
 /// `LaneChoice` gets the results (docs/internals/lane-protocol.md §1).
 final class LaneChecks {
     private static let timeout: Duration = .seconds(5)
@@ -42,10 +43,20 @@ final class LaneChecks {
         stream?.start(deadline: node.loop.now + Self.timeout)
     }
 
+    /// Asks a member that this node cannot dial to dial the lane itself.
+    func askToDial(_ name: MemberName, at endpoint: Endpoint) {
+        var ping: Ping = node.participant.makePing(of: name)
+        ping.wantsLane = true
+        node.packets.queue(ping: ping.encoded(), to: endpoint)
+        node.scheduleFlush()
+    }
+
     func shutDown() { for stream in Array(streams.values) { stream.abandon(.stopped) } }
 
     private func ended(_ name: MemberName, isAnswered: Bool) {
         streams[name] = nil
-        node.lanes.choice.checked(name, isAnswered: isAnswered, at: node.loop.now)
+        node.lanes.tell(of: name) {
+            $0.lanes.choice.checked(name, isAnswered: isAnswered, at: $0.loop.now)
+        }
     }
 }

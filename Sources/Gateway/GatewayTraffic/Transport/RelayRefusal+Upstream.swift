@@ -14,7 +14,7 @@ extension RelayRefusal {
     static let largeHead: RelayRefusal = RelayRefusal(
         .broken,
         "The headers of the application's response are too large; make them shorter.",
-        followsResponse: true
+        cause: .responseBegun
     )
 
     /// `afterBytes` if the application had sent a part of its response before the error.
@@ -29,6 +29,6 @@ extension RelayRefusal {
             case .closed, .malformed, .windowExceeded, .stopped: .broken
             }
         let isMalformed: Bool = if case .malformed = error { true } else { false }
-        self.init(code, error.sentence, followsResponse: afterBytes || isMalformed)
+        self.init(code, error.sentence, cause: afterBytes || isMalformed ? .responseBegun : nil)
     }
 }

@@ -8,26 +8,34 @@ import Messaging
 import Reactor
 import Wire
 
-/// Plays pingd's ping/pong demo on the node's thread.
+/// Plays pingd's ping/pong demo; each traffic thread answers, and the first also pings.
 final class PingPongDriver {
-    private unowned let node: NodeLoop
+    private unowned let node: LaneLoop
     private let transcript: @Sendable ([UInt8]) -> Void
     private var game: PingPong
     /// Lines of the transcript that are not printed yet.
     private var lines: [UInt8] = []
 
-    init(_ node: NodeLoop, _ settings: PingPongSettings) {
+    init(_ node: LaneLoop, _ settings: PingPongSettings) {
         self.node = node
         transcript = settings.transcript
         let rules = ConversationSettings(interval: settings.interval, answers: settings.answers)
         game = PingPong(settings: rules, at: node.loop.now)
     }
 
-    var nextDeadline: Instant? { game.nextDeadline }
+    func begin() {
+        game.start(at: node.loop.now)
+        awaitNextPing()
+    }
 
-    func begin() { game.start(at: node.loop.now) }
-
-    func advance(to now: Instant) { carryOut(game.advance(to: now)) }
+    private func awaitNextPing() {
+        guard let deadline = game.nextDeadline else { return }
+        node.loop.schedule(at: deadline) { [weak self] in
+            guard let self else { return }
+            carryOut(game.advance(to: node.loop.now))
+            awaitNextPing()
+        }
+    }
 
     func receive(_ payload: [UInt8]) {
         guard PingPongMessage.mayBe(payload) else { return }
@@ -57,7 +65,7 @@ final class PingPongDriver {
             switch output {
             case .received(let message): message.appendReceivedLine(to: &lines)
             case .sendToAllOthers(let payload, let message):
-                for member in node.otherMembers() {
+                for member in node.members.others {
                     let name = PrintableText.escaping(member.name.text)
                     lines += "send to \(name) msg: \(message)\n".utf8
                 }
@@ -71,12 +79,11 @@ final class PingPongDriver {
                         )
                     }
                 }
-            // `EventDispatcher` has handed the message to the application already.
+            // The node has handed the message to the application already.
             case .inbox: break
             }
         }
         printLines()
-        node.scheduleFlush()
     }
 }
 
@@ -86,7 +93,7 @@ package struct PingPongSettings: Sendable {
     package var interval: Duration?
     /// Whether the node answers a ping with a pong to all other members.
     package var answers: Bool
-    /// Receives whole lines of the transcript on the node's thread; it must not block.
+    /// Receives whole lines of the transcript on a traffic thread; it must not block.
     ///
     /// Each ends with a line feed. Control characters, which a peer can choose, are escaped.
     package var transcript: @Sendable ([UInt8]) -> Void

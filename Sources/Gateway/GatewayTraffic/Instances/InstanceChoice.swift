@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ServiceRouting
+
+/// Chooses among this node's instances of one service, as they were at one moment.
+struct InstanceChoice: Sendable {
+    private struct Entry: Sendable {
+        let id: InstanceID
+        let state: ServiceState
+        let weight: Int
+        let isDrained: Bool
+        let application: Application
+
+        func weight(if wanted: ServiceState, speaksHTTP: Bool) -> Int {
+            state == wanted && application.speaksHTTP == speaksHTTP ? weight : 0
+        }
+    }
+
+    private let entries: [Entry]
+
+    init(among instances: [LocalInstance]) {
+        entries = instances.map { instance in
+            Entry(
+                id: instance.name.id,
+                state: instance.state,
+                weight: instance.serving.definition.weight,
+                isDrained: instance.drain != nil,
+                application: instance.serving.application
+            )
+        }
+    }
+
+    /// The application for a request to an instance, or without `id` to any instance.
+    ///
+    /// The caller hears of a change later than this node, so another instance stands in for one
+    /// that is not healthy. Without one, a failing instance is tried: it may have just recovered.
+    func application(_ id: InstanceID?, speaksHTTP: Bool) -> Application? {
+        let named: Entry? =
+            id == nil && entries.count == 1 ? entries[0] : entries.first { $0.id == id }
+        if let chosen = draw(.healthy, named, speaksHTTP)
+            ?? draw(.failing(.busy), named, speaksHTTP)
+        {
+            return chosen
+        }
+        guard let named, !named.isDrained, named.application.speaksHTTP == speaksHTTP else {
+            return nil
+        }
+        return named.application
+    }
+
+    /// The named instance if it is in `state`, or else another in that state, by weight.
+    private func draw(_ state: ServiceState, _ named: Entry?, _ speaksHTTP: Bool) -> Application? {
+        if let named, named.weight(if: state, speaksHTTP: speaksHTTP) > 0 {
+            return named.application
+        }
+        let total: Int = entries.reduce(0) { $0 + $1.weight(if: state, speaksHTTP: speaksHTTP) }
+        var ticket: Int = total > 0 ? .random(in: 0..<total) : 0
+        return entries.first { entry in
+            ticket -= entry.weight(if: state, speaksHTTP: speaksHTTP)
+            return ticket < 0
+        }?.application
+    }
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+
+/// Follows the content of a response to its client, and leads it through a `Spool` if that is slow.
+struct Download {
+    private enum Pace {
+        /// At the client's pace.
+        case direct
+        /// The same, until the client turns out to be slow; can go to measured.
+        case watched
+        /// With the bytes that the client has taken meanwhile; can go to watched, spooled.
+        case measured(Int)
+        case spooled(Spool)
+    }
+
+    /// How long the pace of a client is measured.
+    static let paceTime: Duration = .milliseconds(250)
+    /// Bytes in a second; a disk would not free the application sooner than such a client does.
+    private static let fastRate: Double = 50e6
+    /// Visitors who never read must not keep the disk busy for those who do.
+    private static let maximumDiskLag: Duration = .milliseconds(100)
+
+    private var pace: Pace = .direct
+    /// Bytes that the client has got from the transport and has not taken.
+    private var unsent: Int = 0
+
+    init() {}
+
+    /// A short response has arrived whole, and leaves nothing for an application to wait for.
+    init(watching head: RelayedResponse) {
+        guard head.length ?? .max > TransportLimits.shortBytes,
+            head.fields["X-Accel-Buffering"] != "no"
+        else { return }
+        pace = .watched
+    }
+
+    var isSpooled: Bool { if case .spooled = pace { true } else { false } }
+
+    /// Notes content; returns whether the spool has taken it, or else it goes to the client.
+    mutating func spools(_ content: ArraySlice<UInt8>) -> Bool {
+        guard case .spooled(let spool) = pace else {
+            unsent += content.count
+            return false
+        }
+        spool.add(content)
+        return true
+    }
+
+    /// Returns whether the spool has taken the end, which it reports after its content.
+    func spools(end trailers: HeaderFields) -> Bool {
+        if case .spooled(let spool) = pace { spool.close(trailers: trailers) }
+        return isSpooled
+    }
+
+    /// Notes what the client has taken; returns for how many bytes the transport gets room.
+    mutating func taken(_ count: Int) -> Int {
+        if case .spooled(let spool) = pace {
+            spool.want(count)
+            return 0
+        }
+        passed(count)
+        unsent = max(0, unsent - count)
+        return count
+    }
+
+    /// Notes content that has reached the client's socket.
+    mutating func passed(_ count: Int) {
+        if case .measured(let taken) = pace { pace = .measured(taken + count) }
+    }
+
+    /// Returns whether content waits for the client, whose pace is then measured for `paceTime`.
+    mutating func beginMeasuring() -> Bool {
+        guard case .watched = pace, unsent > 0 else { return false }
+        pace = .measured(0)
+        return true
+    }
+
+    /// Begins to spool if the client is slow; returns for how many bytes the transport gets room.
+    mutating func endMeasuring(
+        on disk: SpoolDisk,
+        listener: @escaping @Sendable (Spool.Event) -> Void
+    ) -> Int {
+        guard case .measured(let taken) = pace else { return 0 }
+        guard unsent > 0, Double(taken) < Self.fastRate * (Self.paceTime / .seconds(1)) else {
+            pace = .watched
+            return 0
+        }
+        let spool = Spool(on: disk, maximumLag: Self.maximumDiskLag, listener: listener)
+        pace = .spooled(spool)
+        spool.want(2 * SpoolDisk.blockBytes - unsent)
+        return exchange(&unsent, with: 0)
+    }
+}

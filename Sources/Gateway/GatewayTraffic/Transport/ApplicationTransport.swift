@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+import HTTPClient
+import Memberlist
+import Messaging
+import Reactor
+import ServiceRouting
+
+/// Carries a request to an application on this host, over the connections of the calling loop.
+///
+/// Its listener is a client's `ProxiedRequest`, or a `ProxyEgress` for that of another member.
+final class ApplicationTransport: RequestTransport, UpstreamListener {
+    /// A response that has not been passed on; if it breaks off, the client gets an error instead.
+    private struct Withheld {
+        let head: RelayedResponse
+        /// Bytes of content to wait for, so that a short response goes on in one piece.
+        let awaited: Int
+        var content: [UInt8] = []
+    }
+
+    private enum Response {
+        /// Can go to withheld.
+        case awaited(hasBytes: Bool)
+        /// Can go to passed.
+        case withheld(Withheld)
+        case passed
+    }
+
+    private let loop: EventLoop
+    private let head: RelayedRequest
+    /// `nil` after the last event.
+    private var listener: (any TransportListener)?
+    private var address: LoopAddress?
+    private var counts: ProxyCounts?
+    /// Held until the end, so that a drain waits for the request.
+    private var open: Application.OpenRequest?
+    private var place: StreamPlace?
+    private var upstream: ActiveRequest?
+    /// The part of the request's body that is beyond the upstream's window, and its end.
+    private var backlog: (content: ArraySlice<UInt8>, trailers: HeaderFields?) = ([], nil)
+    /// How the application and the client see its address; `nil` behind a public listener.
+    private var addresses: ApplicationAddress?
+    private var response: Response = .awaited(hasBytes: false)
+    /// Whether only the close of the connection marks the end of the content.
+    private var endsWithClose: Bool = false
+    /// `nil` unless the response is a stream that a drain may end.
+    private var ending: StreamEnding?
+
+    /// Admits the request of `caller`, which may be this node, and sends it.
+    init(
+        _ head: RelayedRequest,
+        from caller: String,
+        to target: ServiceCall.Target,
+        among applications: any Applications,
+        on loop: EventLoop,
+        for listener: any TransportListener
+    ) throws(RelayRefusal) {
+        self.head = head
+        self.loop = loop
+        self.listener = listener
+        let address: LoopAddress = loop.admit(self)
+        self.address = address
+        do throws(RelayRefusal) {
+            let backend: ProxyBackend
+            (backend, open) = try applications.backend(for: caller, target, noticesTo: address)
+            try send(from: caller, to: target.service, at: backend)
+        } catch {
+            close()
+            throw error
+        }
+    }
+
+    private func send(from caller: String, to service: ServiceName, at backend: ProxyBackend)
+        throws(RelayRefusal)
+    {
+        counts = backend.counts
+        backend.counts.served.increment()
+        let admitted: ProxyBackend.Admitted = try backend.admit(head, from: caller)
+        addresses = admitted.address
+        place = backend.streams.admit(.instances(of: service.text))
+        guard place != nil else {
+            backend.counts.broken.increment()
+            throw .tooManyStreams
+        }
+        do throws(UpstreamError) {
+            upstream = try admitted.upstream.begin(admitted.request, on: loop, for: self)
+        } catch {
+            backend.counts.broken.increment()
+            throw RelayRefusal(error, afterBytes: false)
+        }
+    }
+
+    // MARK: RequestTransport
+
+    var held: Int { (upstream?.untaken ?? 0) + backlog.content.count }
+    var requestSocket: Int32? { backlog.content.isEmpty ? upstream?.directSocket : nil }
+
+    func write(_ content: [UInt8]) {
+        if backlog.content.isEmpty {
+            backlog.content = content[...]
+        } else {
+            backlog.content += content
+        }
+        sendBacklog()
+    }
+
+    func finish(trailers: HeaderFields) {
+        guard head.length != .none else { return }
+        backlog.trailers = RequestFilter.trailers(trailers, after: head.fields)
+        sendBacklog()
+    }
+
+    private func sendBacklog() {
+        guard let upstream else { return }
+        let count: Int = min(backlog.content.count, UpstreamSettings.writeWindow - upstream.untaken)
+        if count > 0 {
+            upstream.write(Array(backlog.content.prefix(count)))
+            backlog.content = count < backlog.content.count ? backlog.content.dropFirst(count) : []
+        }
+        if backlog.content.isEmpty, let trailers = backlog.trailers.take() {
+            upstream.finish(trailers)
+        }
+    }
+
+    func consume(_ count: Int) { upstream?.consume(count) }
+    func passed(_ count: Int) { upstream?.passed(count) }
+    func withdraw(evenIfSent: Bool) {}
+
+    func cancel() {
+        upstream?.cancel()
+        close()
+    }
+
+    // MARK: Events of the application
+
+    var takesDirectContent: Bool { listener?.takesDirectContent == true }
+    var directSocket: Int32? { listener?.responseSocket }
+
+    func receive(_ event: UpstreamEvent) {
+        switch event {
+        // 1xx responses are for the next hop; the client was told to go on already.
+        case .interim: break
+        case .unfinishedHead: response = .awaited(hasBytes: true)
+        case .head(let status, let fields, let length): receiveHead(status, fields, length)
+        case .body(let content): receive(content)
+        case .passed(let count): listener?.receive(.passed(count))
+        case .taken:
+            sendBacklog()
+            listener?.receive(.room)
+        // The close of an application that is being stopped proves no complete body.
+        case .end where endsWithClose && open?.application.isStopping == true: fail(.closed)
+        case .end(let trailers):
+            passWithheld()
+            end(with: .end(trailers: trailers))
+        case .failed(let error):
+            open?.failed(error)
+            fail(error)
+        }
+    }
+
+    func flush() {
+        if case .withheld(let withheld) = response, withheld.content.count >= withheld.awaited {
+            passWithheld()
+        }
+        listener?.flush()
+    }
+
+    private func receiveHead(_ status: HTTPStatus, _ fields: HeaderFields, _ length: BodyLength?) {
+        open?.responded()
+        endsWithClose = length == nil && !fields.upgradesToWebSocket
+        var relayed = RelayedResponse(status, fields: fields.forwardable)
+        addresses?.translateResponse(&relayed.fields)
+        var awaited: Int = 0
+        switch length {
+        case _ where status == .switchingProtocols:
+            if let accepted = fields["Upgrade"] { relayed.fields.append("Upgrade", accepted) }
+        case .bytes(let count):
+            relayed.length = count
+            if count <= TransportLimits.shortBytes { awaited = count }
+        case BodyLength.none?: relayed.length = head.method == .head ? Self.length(in: fields) : 0
+        case .chunked, nil: break
+        }
+        response = .withheld(Withheld(head: relayed, awaited: awaited))
+        guard relayed.isStream, length != BodyLength.none || status == .switchingProtocols else {
+            return
+        }
+        place?.becomeEndless()
+        ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
+        if ending != nil { open?.becomeStream() }
+    }
+
+    /// Returns the length that a GET request would get, as the response to HEAD says it.
+    private static func length(in fields: HeaderFields) -> Int? {
+        fields["Content-Length"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
+    }
+
+    private func receive(_ content: [UInt8]) {
+        guard case .withheld(var withheld) = response else {
+            listener?.receive(.content(content[...]))
+            return
+        }
+        // So that the content has one owner, and is not copied.
+        response = .passed
+        if withheld.content.isEmpty {
+            withheld.content = content
+        } else {
+            withheld.content += content
+        }
+        response = .withheld(withheld)
+    }
+
+    private func passWithheld() {
+        guard case .withheld(let withheld) = response else { return }
+        response = .passed
+        listener?.receive(.response(withheld.head))
+        if !withheld.content.isEmpty { listener?.receive(.content(withheld.content[...])) }
+    }
+
+    // MARK: The end
+
+    private func fail(_ error: UpstreamError) {
+        counts?.broken.increment()
+        switch response {
+        case .awaited(let hasBytes):
+            end(with: .failed(.refused(RelayRefusal(error, afterBytes: hasBytes))))
+        case .withheld: end(with: .failed(.refused(RelayRefusal(error, afterBytes: true))))
+        case .passed: end(with: .failed(.ended(.cancelled)))
+        }
+    }
+
+    private func end(with event: TransportEvent) {
+        guard let listener else { return }
+        cancel()
+        listener.receive(event)
+        listener.flush()
+    }
+
+    private func close() {
+        listener = nil
+        upstream = nil
+        open = nil
+        place = nil
+        address.take().map(loop.dismiss)
+    }
+}
+
+extension ApplicationTransport: ApplicationUser {
+    func receive(_ notice: Application.Notice) {
+        switch notice {
+        case .drainBegan: break
+        case .streamsEnd where ending == .orderly: end(with: .end(trailers: HeaderFields()))
+        case .streamsEnd, .denied: end(with: .failed(.ended(.cancelled)))
+        }
+    }
+}
+
+/// Finds the application that a member's request may reach.
+protocol Applications: Sendable {
+    /// `user` gets the notices about the request; the request is `nil` without an instance.
+    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
+        throws(RelayRefusal) -> (ProxyBackend, Application.OpenRequest?)
+}
+
+/// A backend alone serves every request itself.
+extension ProxyBackend: Applications {
+    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
+        -> (ProxyBackend, Application.OpenRequest?)
+    {
+        (self, nil)
+    }
+}

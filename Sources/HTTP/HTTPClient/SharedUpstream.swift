@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Reactor
+import Synchronization
+
+/// What the pools of one upstream share: each loop that sends it requests has its own pool.
+///
+/// The limit of connections holds for all pools together. Loops that wait for one take turns.
+final class SharedUpstream: Sendable {
+    private struct State {
+        var addresses: [SocketAddress] = []
+        /// The index of the address that was connected to last.
+        var preferred: Int = 0
+        /// The loops that have a pool.
+        var loops: [LoopRemote] = []
+        /// The loops that wait for a connection, in the order in which they get one.
+        var queue: [LoopRemote] = []
+        var statistics: UpstreamStatistics = UpstreamStatistics()
+        var isStopped: Bool = false
+    }
+
+    let settings: UpstreamSettings
+    let resolver: UpstreamResolver?
+    /// The numbers that change with every request, without the lock.
+    let requests: Atomic<Int> = Atomic(0)
+    let completed: Atomic<Int> = Atomic(0)
+    let idle: Atomic<Int> = Atomic(0)
+    private let state: Mutex<State>
+
+    init(_ settings: UpstreamSettings, resolver: UpstreamResolver?) {
+        self.settings = settings
+        self.resolver = resolver
+        let known: SocketAddress? = settings.destination ?? settings.address.literal
+        state = Mutex(State(addresses: known.map { [$0] } ?? []))
+    }
+
+    // MARK: Pools
+
+    /// The pool of a loop, which its first request makes; `nil` once the client has stopped.
+    func pool(on loop: EventLoop) -> UpstreamPool? {
+        let pools: UpstreamPools = UpstreamPools.of(loop)
+        if let pool = pools.pools[ObjectIdentifier(self)] { return pool }
+        let isRunning: Bool = state.withLock { state in
+            if !state.isStopped { state.loops.append(loop.remote) }
+            return !state.isStopped
+        }
+        guard isRunning else { return nil }
+        let pool = UpstreamPool(self, among: pools, on: loop)
+        pools.pools[ObjectIdentifier(self)] = pool
+        return pool
+    }
+
+    func post(to remote: LoopRemote, _ job: @escaping @Sendable (UpstreamPool) -> Void) {
+        remote.post { self.pool(on: $0).map(job) }
+    }
+
+    func stop() {
+        let loops: [LoopRemote] = state.withLock { state in
+            state.isStopped = true
+            return exchange(&state.loops, with: [])
+        }
+        for loop in loops { post(to: loop) { $0.stop() } }
+    }
+
+    // MARK: Addresses
+
+    /// The addresses, beginning with the one that was connected to last.
+    var addresses: [SocketAddress] {
+        state.withLock {
+            Array($0.addresses.dropFirst($0.preferred) + $0.addresses.prefix($0.preferred))
+        }
+    }
+
+    func found(_ addresses: [SocketAddress]) {
+        state.withLock { state in
+            state.addresses = addresses
+            state.preferred = 0
+        }
+    }
+
+    func prefer(_ address: SocketAddress) {
+        state.withLock { $0.preferred = $0.addresses.firstIndex(of: address) ?? 0 }
+    }
+
+    // MARK: The limit of connections
+
+    /// Counts one more connection, unless `loop` has to wait for its turn.
+    ///
+    /// A check does not wait. The pool of a loop that waits is served when there is room.
+    func reserve(for loop: LoopRemote, isCheck: Bool) -> Bool {
+        state.withLock { state in
+            guard !isCheck else {
+                state.statistics.open += 1
+                return true
+            }
+            guard state.statistics.open < settings.connections, state.queue.first ?? loop === loop
+            else {
+                guard !state.queue.contains(where: { $0 === loop }) else { return false }
+                state.queue.append(loop)
+                for other in state.loops where other !== loop {
+                    post(to: other) { $0.closeUnused() }
+                }
+                return false
+            }
+            state.statistics.open += 1
+            if !state.queue.isEmpty { state.queue.removeFirst() }
+            serveNext(state)
+            return true
+        }
+    }
+
+    /// Notes that a reserved connection has closed, or was not made.
+    func release() {
+        state.withLock { state in
+            state.statistics.open -= 1
+            serveNext(state)
+        }
+    }
+
+    func stopWaiting(_ loop: LoopRemote) {
+        state.withLock { state in
+            state.queue.removeAll { $0 === loop }
+            serveNext(state)
+        }
+    }
+
+    /// Whether a connection that has become free on `loop` must close, for the turn of another.
+    func isWantedElsewhere(than loop: LoopRemote, whichWaits waits: Bool) -> Bool {
+        guard settings.connections != .max else { return false }
+        return state.withLock { state in
+            guard waits, state.queue.first === loop else {
+                return state.queue.contains { $0 !== loop }
+            }
+            state.queue.append(state.queue.removeFirst())
+            serveNext(state)
+            return false
+        }
+    }
+
+    private func serveNext(_ state: State) {
+        guard state.statistics.open < settings.connections, let next = state.queue.first else {
+            return
+        }
+        post(to: next) { $0.serve() }
+    }
+
+    // MARK: Statistics
+
+    func count(_ change: (inout UpstreamStatistics) -> Void) {
+        state.withLock { change(&$0.statistics) }
+    }
+
+    var statistics: UpstreamStatistics {
+        var statistics: UpstreamStatistics = state.withLock { $0.statistics }
+        statistics.requests = requests.load(ordering: .relaxed)
+        statistics.completed = completed.load(ordering: .relaxed)
+        statistics.idle = idle.load(ordering: .relaxed)
+        return statistics
+    }
+}
+
+/// The pools of one loop.
+final class UpstreamPools: LoopGuest {
+    var pools: [ObjectIdentifier: UpstreamPool] = [:]
+    /// The requests that `UpstreamRequest` controls from other threads, by their number.
+    var remoteRequests: [UInt64: ActiveRequest] = [:]
+    /// The buffer for reads, except of content alone.
+    let buffer: UnsafeMutableRawBufferPointer = .allocate(byteCount: 128 * 1024, alignment: 16)
+
+    deinit { buffer.deallocate() }
+
+    static func of(_ loop: EventLoop) -> UpstreamPools {
+        if let pools = loop.guest(Self.self) { return pools }
+        let pools = UpstreamPools()
+        loop.host(pools)
+        return pools
+    }
+
+    func loopEnds() { for pool in pools.values { pool.stop() } }
+}

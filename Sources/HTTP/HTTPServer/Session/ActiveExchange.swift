@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HTTP1
+import Reactor
+
+/// The state of a request whose handler gets the body while it arrives.
+final class ActiveExchange: StreamedClient {
+    let note: RequestNote
+    let loop: EventLoop
+    /// `nil` once the session is done with the request; the listener refers to this object.
+    private(set) var listener: (any StreamedListener)?
+    fileprivate private(set) var session: Session?
+    private var timeout: Duration
+    private var isUpgraded: Bool = false
+    /// The time of the next `overdue`; `nil` once a response over HTTP has begun.
+    var deadline: Instant?
+    /// Whether the handler has got the end of the body.
+    var hasEnded: Bool = false
+    var hasBegun: Bool = false
+    /// Bytes of content that the handler has written, and that were not reported as taken.
+    var unsent: Int = 0
+
+    init(
+        of session: Session,
+        _ listener: any StreamedListener,
+        _ note: RequestNote,
+        timeout: Duration
+    ) {
+        self.session = session
+        self.listener = listener
+        self.note = note
+        self.timeout = timeout
+        loop = session.server.loop
+        deadline = loop.now + timeout
+    }
+
+    func receive(_ event: StreamedEvent) { listener?.receive(event) }
+
+    /// Ends the events, and lets go of the session, whose socket closes with its last reference.
+    func detach() {
+        listener = nil
+        session = nil
+    }
+
+    func progress(at now: Instant) {
+        if !hasBegun || isUpgraded { deadline = now + timeout }
+    }
+
+    /// Expects the bytes of another protocol instead of a body.
+    func upgrade(idle: Duration, at now: Instant) {
+        (hasBegun, hasEnded, isUpgraded) = (true, false, true)
+        timeout = idle
+        progress(at: now)
+    }
+
+    // MARK: StreamedClient
+
+    func perform(_ action: StreamedExchange.Action) {
+        session?.server.actions.add(action, of: self)
+    }
+
+    func flush() { session?.server.actions.carryOut() }
+
+    var takesDirectContent: Bool {
+        session.map { !$0.isSecure && $0.connection.takesDirectContent } ?? false
+    }
+
+    var directSocket: Int32? {
+        guard takesDirectContent, let session, session.connection.unsentCount == 0,
+            session.server.actions.isEmpty
+        else { return nil }
+        return session.socket.number
+    }
+}
+
+/// The actions that the listeners on one loop have asked for; one queue saves each an allocation.
+final class ActionQueue: TurnHandler {
+    private typealias Entry = (exchange: ActiveExchange, action: StreamedExchange.Action)
+
+    private var entries: [Entry] = []
+    /// The storage of the last batch; `nil` while a batch is being carried out.
+    private var spare: [Entry]? = []
+    private var isScheduled: Bool = false
+
+    var isEmpty: Bool { entries.isEmpty && spare != nil }
+
+    func add(_ action: StreamedExchange.Action, of exchange: ActiveExchange) {
+        entries.append((exchange, action))
+        guard !isScheduled else { return }
+        isScheduled = true
+        exchange.loop.atEndOfTurn(for: self)
+    }
+
+    func turnEnds() {
+        isScheduled = false
+        carryOut()
+    }
+
+    /// Consecutive actions of one request take one write to its socket.
+    func carryOut() {
+        guard !entries.isEmpty, var batch = spare.take() else { return }
+        swap(&batch, &entries)
+        var start: Int = 0
+        while start < batch.count {
+            let exchange: ActiveExchange = batch[start].exchange
+            var end: Int = start + 1
+            while end < batch.count, batch[end].exchange === exchange { end += 1 }
+            exchange.session?.perform(batch[start..<end].lazy.map { $0.action }, of: exchange)
+            start = end
+        }
+        batch.removeAll(keepingCapacity: true)
+        spare = batch
+    }
+}
+
+/// Passes the events of a request to the closure of `StreamedReply.open`.
+final class ClosureListener: StreamedListener {
+    private let closure: (StreamedEvent) -> Void
+
+    init(_ closure: @escaping (StreamedEvent) -> Void) { self.closure = closure }
+
+    var directSocket: Int32? { nil }
+
+    func begin(with client: any StreamedClient) {}
+    func receive(_ event: StreamedEvent) { closure(event) }
+    func passed(_ count: Int) {}
+}
