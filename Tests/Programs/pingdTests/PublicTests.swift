@@ -88,7 +88,10 @@ import Testing
         let gone = try visit("/", at: "gone.test")
         #expect((gone.body, gone.fields["retry-after"]) == ("503 Service Unavailable\n", "1"))
         #expect(try visit("/api/%2e%2e/admin", at: "part.test").status == 400)
-        #expect(try visit("/", Array(repeating: "Via: 1.1 pingd-public", count: 4)).status == 508)
+        #expect(page.body.contains("CDN-Loop: pingd-public") && !page.body.contains("Via:"))
+        let passes: [String] = ["CDN-Loop: pingd-public, a, pingd-public", "Via: 1.1 pingd-public"]
+        #expect(try visit("/", passes).status == 200)
+        #expect(try visit("/", passes + ["CDN-Loop: pingd-public"]).status == 508)
         #expect(try visit("/", ["Content-Length: 1", "Transfer-Encoding: chunked"]).status == 400)
 
         let proxy = try TestConnection(address, from: "127.0.0.2")

@@ -10,7 +10,9 @@ import TextForms
 
 /// Shows an application to a visitor, who must learn nothing about the cluster.
 struct PublicFront: RelayFront {
-    /// The name of all public listeners in `Via` (RFC 9110 §7.6.3).
+    /// The name of all public listeners in `CDN-Loop` (RFC 8586).
+    ///
+    /// They add no `Via`, because nginx does not compress the response to a request that has one.
     private static let pseudonym: String = "pingd-public"
     /// How many public listeners a request may pass; one site may hand a request to another.
     private static let passes: Int = 4
@@ -68,7 +70,7 @@ struct PublicFront: RelayFront {
         // Added anew, because `Connection: Host` would remove it.
         let host: String = request.fields["Host"] ?? ""
         fields.append("Host", host)
-        fields.append("Via", request.version == .http10 ? "1.0 pingd-public" : "1.1 pingd-public")
+        fields.append("CDN-Loop", Self.pseudonym)
         var clients: String =
             if case .unix = request.client { "" } else { request.client.unmapped.host }
         if isFromProxy {
@@ -85,10 +87,12 @@ struct PublicFront: RelayFront {
         return ProxyHead.relayed(request, path: request.path, fields)
     }
 
+    /// Counts `Via` too, in which 0.4.0 writes the name.
     private static func isInLoop(_ fields: HeaderFields) -> Bool {
-        fields.contains("Via")
-            && fields.values(of: "Via").flatMap { $0.parts(separatedBy: ",") }
-                .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
+        guard fields.contains("CDN-Loop") || fields.contains("Via") else { return false }
+        return (fields.values(of: "CDN-Loop") + fields.values(of: "Via"))
+            .flatMap { $0.parts(separatedBy: ",") }
+            .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
     }
 
     var buffersBodies: Bool { true }
