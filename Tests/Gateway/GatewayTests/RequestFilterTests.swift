@@ -163,7 +163,7 @@ import Wire
         let forged: [String] = ["X-Auth-User", "Authorization", "Cookie", "Origin", "Pingd-Key"]
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
         let frames = try #require(RelayWriter.request(head)) + RelayWriter.end(trailers)
-        let calls = CallPair(try backend(at: server.url))
+        let calls = try CallPair(backend(at: server.url))
         _ = calls.call(CallOrder("node2", "pingd.proxy", body: frames, timeout: nil)) { _ in }
         try eventually { seen.value != nil }
         #expect(seen.value == ["Sum: own"])
