@@ -314,6 +314,14 @@ def globs():
     yield b"a" * 80 + (b"\n" + b"*a" * 40 + b"b") * 3
 
 
+def proxy_headers():
+    yield b"PROXY TCP4 192.0.2.1 10.0.0.1 50000 443\r\nGET"
+    yield b"PROXY TCP6 2001:db8::1 ::ffff:10.0.0.1 50000 443\r\n"
+    yield b"PROXY UNKNOWN\r\n"
+    for kind, length in (b"\x20\x00", 0), (b"\x21\x11", 17), (b"\x21\x21", 36):
+        yield b"\r\n\r\n\0\r\nQUIT\n" + kind + bytes([0, length]) + bytes(range(length))
+
+
 def trial_requests():
     yield b"\x01\x05\xdc\x04web1\x05w\xc3\xa9b2"
     yield b"\x00\x00\x00" + b"\x01a" * 64
@@ -374,7 +382,7 @@ TARGETS = {
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
-    "record": records, "jobs": jobs,
+    "record": records, "jobs": jobs, "proxy-header": proxy_headers,
 }
 
 

@@ -72,6 +72,7 @@ struct GatewayListener: Sendable {
             return settings
         }
         (settings.identity, settings.quota) = (sites.settings.identity, sites.quota)
+        settings.sendsProxyHeader = { sites.sendsProxyHeader($0) }
         sites.settings.limits.apply(to: &settings)
         // A refused visitor holds a descriptor too, until it has its 503.
         let loops: Int = max(1, gateway.threads * sites.settings.listeners.count)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import TextForms
 
 /// Chooses the instance of one service for each request, from the results of this node's requests.
 ///
@@ -42,6 +43,26 @@ package struct Balancer: Sendable {
         guard let chosen else { return nil }
         records[chosen.key, default: InstanceRecord()].begin(since: chosen.since, at: now)
         return chosen.key
+    }
+
+    /// Chooses the instance that a request wants, or another if that is gone or ejected.
+    package mutating func begin(
+        among candidates: Candidates,
+        for affinity: Affinity?,
+        at now: Instant
+    ) -> InstanceKey? {
+        switch affinity {
+        case nil: return begin(among: candidates, at: now)
+        case .owner(let key), .address(let key):
+            return begin(among: candidates, score: key.score, at: now)
+        case .instance(let digest):
+            guard let wanted = candidates.all.first(where: { digest.matches($0.key) }),
+                !record(of: wanted).isEjected(at: now)
+                    || candidates.all.allSatisfy({ record(of: $0).isEjected(at: now) })
+            else { return begin(among: candidates, at: now) }
+            records[wanted.key, default: InstanceRecord()].begin(since: wanted.since, at: now)
+            return wanted.key
+        }
     }
 
     /// Notes that the application has begun a response, `time` after the request.

@@ -7,7 +7,8 @@ import Glibc
 ///
 /// Nodes, the HTTP server and the HTTP client use it.
 package struct StreamSocket: ~Copyable, Sendable {
-    package let peer: SocketAddress
+    /// A server replaces a balancer's address with that of the balancer's client.
+    package var peer: SocketAddress
     private let descriptor: Descriptor
 
     init(adopting descriptor: consuming Descriptor, peer: SocketAddress) {
@@ -96,6 +97,14 @@ package struct StreamSocket: ~Copyable, Sendable {
     ) throws(Errno) -> TransferResult {
         let number = descriptor.number
         return try transferCall { recv(number, buffer.baseAddress, buffer.count, 0) }
+    }
+
+    /// Reads like `read(into:)`, but leaves the bytes in the socket.
+    package borrowing func peek(
+        into buffer: UnsafeMutableRawBufferPointer
+    ) throws(Errno) -> TransferResult {
+        let number = descriptor.number
+        return try transferCall { recv(number, buffer.baseAddress, buffer.count, Int32(MSG_PEEK)) }
     }
 
     /// Writes as many bytes as the system takes.

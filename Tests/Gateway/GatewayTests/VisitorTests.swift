@@ -97,6 +97,7 @@ import Wire
         var settings: PublicSettings = PublicSettings()
         settings.connectionsPerAddress = 10
         settings.proxies.networks = [try #require(NetworkPrefix(cidr: "192.0.2.2/32"))]
+        settings.balancers.networks = [try #require(NetworkPrefix(cidr: "192.0.2.3/32"))]
         quota.adopt(settings)
         func admitted(_ count: Int, from host: String) throws -> Int {
             let peer = try #require(SocketAddress(literal: host, port: 1))
@@ -107,7 +108,8 @@ import Wire
         #expect(try admitted(50, from: "192.0.2.1") == 1)
         #expect(try admitted(50, from: "2001:db8::1") + admitted(50, from: "2001:db8::2") == 10)
         #expect(try admitted(50, from: "192.0.2.2") == 50)
-        #expect(try admitted(800, from: "127.0.0.1") == 530)
+        #expect(try admitted(50, from: "192.0.2.3") == 50)
+        #expect(try admitted(800, from: "127.0.0.1") == 480)
         #expect((0..<800).compactMap { _ in streams.admit(.instances(of: "web")) }.count == 100)
     }
 }

@@ -36,6 +36,23 @@ import Testing
         }
     }
 
+    @Test func `a request stays at the instance that it wants until that is ejected`() throws {
+        var balancer = Balancer(seed: 1)
+        let service = try #require(ServiceName("web"))
+        let wish: Affinity = .instance(InstanceDigest(of: InstanceKey("c", .standard), in: service))
+        for _ in 0..<20 {
+            #expect(balancer.begin(among: four, for: wish, at: start)?.member == "c")
+        }
+        fail("c", times: 3, &balancer, at: start)
+        for _ in 0..<20 {
+            #expect(balancer.begin(among: four, for: wish, at: start)?.member != "c")
+        }
+        for member in ["a", "b", "d"] { fail(member, times: 3, &balancer, at: start) }
+        for _ in 0..<20 {
+            #expect(balancer.begin(among: four, for: wish, at: start)?.member == "c")
+        }
+    }
+
     @Test(arguments: 1...3 as ClosedRange<UInt64>)
     func `instances of similar speed get similar shares`(_ seed: UInt64) {
         var balancer = Balancer(seed: seed)

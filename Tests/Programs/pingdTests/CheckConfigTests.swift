@@ -63,12 +63,13 @@ import Testing
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",
                 "proxy-listen", "proxy-methods", "proxy-path", "public-acme-peer",
-                "public-acme-webroot", "public-cert", "public-listen", "public-ready-path",
+                "public-acme-webroot", "public-cert", "public-listen", "public-maintenance",
+                "public-page", "public-proxy-protocol", "public-ready-path", "public-redirect",
                 "public-trusted-proxy", "publish", "send-buffer-bytes",
                 "service", "service-allow", "service-check", "service-check-command",
                 "service-check-host",
                 "service-check-status", "service-connections", "service-domain", "service-register",
-                "service-tags", "service-weight", "upstream",
+                "service-sticky", "service-tags", "service-weight", "upstream",
                 "upstream-ca",
             ]
         )

@@ -89,6 +89,7 @@ import Testing
     }
 
     @Test func `every setting has a flag, a variable and a key`() throws {
+        let page = try TemporaryFile("page")
         let values = [
             "name": "n", "bind": "127.0.0.1:1", "advertise": "10.0.0.1:2", "join": "h",
             "join-once": "true", "http": "unix:/s", "http-insecure": "true", "http-host": "h",
@@ -135,9 +136,12 @@ import Testing
             "public-ready-path": "/r", "public-shutdown-delay": "3s", "public-idle-timeout": "3s",
             "public-buffer": "9", "public-max-connections": "9",
             "public-max-connections-per-address": "9",
+            "public-redirect": "w=h", "public-page": "503=\(page.path)", "public-maintenance": "h",
+            "public-proxy-protocol": "10.0.0.1", "service-sticky": "b=cookie",
             "dns": "127.0.0.1:1", "dns-domain": "h",
         ]
         // What must be given for others to be possible.
+        let site: [String: [String]] = ["public-listen": ["1"], "publish": ["h=b"]]
         let needed = [
             "join-once": ["join": ["h"]],
             "service-check": ["service": ["a=http://h"]],
@@ -149,6 +153,8 @@ import Testing
             "service-check-host": ["service": ["a=http://h"], "service-check": ["a=/"]],
             "service-check-status": ["service": ["a=http://h"], "service-check": ["a=/"]],
             "publish": ["public-listen": ["1"]], "public-ready-path": ["public-listen": ["1"]],
+            "public-redirect": site, "public-page": site, "public-maintenance": site,
+            "public-proxy-protocol": site, "service-sticky": site,
             "service-domain": ["proxy-listen": ["h"]],
             "delegate-protocol-min": [
                 "delegate-protocol-max": ["3"], "delegate-protocol-version": ["2"],

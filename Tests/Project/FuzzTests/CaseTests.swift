@@ -23,6 +23,7 @@ import Testing
         Target(name: "request", check: RequestProperties.check),
         Target(name: "chunked", check: ChunkedProperties.check),
         Target(name: "target", check: TargetProperties.check),
+        Target(name: "proxy-header", check: ProxyHeaderProperties.check),
         Target(name: "json", check: JSONProperties.check),
         Target(name: "lines", check: JSONLinesProperties.check),
         Target(name: "lane", check: LaneProperties.check),

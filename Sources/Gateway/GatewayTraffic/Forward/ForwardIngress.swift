@@ -26,6 +26,7 @@ final class ForwardIngress: ForwardEnd {
     private let handle: ForwardHandle
     private let forwarder: Forwarder
     private let connections: ForwardedConnections
+    private let key: Affinity?
     private var record: RequestRecord
     private var history: AttemptHistory = AttemptHistory(.other, target: "")
     private var current: (attempt: ServiceTraffic.Attempt, call: CallHandle)?
@@ -46,6 +47,7 @@ final class ForwardIngress: ForwardEnd {
     ) {
         (self.forward, self.forwarder, self.connections) = (forward, forwarder, connections)
         handle = ForwardHandle(remote: connections.loop.remote)
+        key = forwarder.traffic.affinity(of: client, forwardedTo: forward.service)
         record = RequestRecord(.connection(from: client))
         record.service = forward.service
     }
@@ -68,7 +70,7 @@ final class ForwardIngress: ForwardEnd {
         let catalog: ServiceCatalog = forwarder.access.roster.servicesSoFar
         do throws(Problem) {
             let service: Service = try catalog.service(forward.service)
-            if let first = traffic.begin(at: service, key: nil, isTCP: true) { return call(first) }
+            if let first = traffic.begin(at: service, key: key, isTCP: true) { return call(first) }
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
             throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
         } catch {
@@ -140,7 +142,7 @@ final class ForwardIngress: ForwardEnd {
     /// Calls another instance; returns whether there is one.
     private func move() -> Bool {
         guard let former = current?.attempt,
-            let next = traffic.repeated(former, key: nil, after: .notReached, &history, isTCP: true)
+            let next = traffic.repeated(former, key: key, after: .notReached, &history, isTCP: true)
         else { return false }
         endAttempt(hasFailed: true)
         call(next)

@@ -272,7 +272,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         else { return fail(.unwantedUpgrade) }
         let response: Response = order.front.response(
             head,
-            from: failover == nil ? nil : attempt.member,
+            from: failover?.attempt?.instance,
             through: attempt.isLocal ? nil : relay.access.node.routes.relay(to: attempt.member)
         )
         let isStream: Bool = head.isStream

@@ -142,12 +142,15 @@ struct ProxyFront: RelayFront {
         try heads.request(request, at: target, hidesToken: hidesToken)
     }
 
-    func key(of request: Request) -> String? { request.fields[Failover.keyField] }
+    func key(of request: Request) -> Affinity? {
+        request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
+    }
 
-    func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+        -> Response
     {
         var response: Response = heads.response(head, to: target).response
-        if let member { response.fields.nameMember(member) }
+        if let instance { response.fields.nameMember(instance.member) }
         response.fields.nameDetour(through: relay)
         return response
     }

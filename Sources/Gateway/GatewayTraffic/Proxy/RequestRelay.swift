@@ -9,7 +9,6 @@ package import Logging
 import Memberlist
 import Reactor
 import ServiceRouting
-import TextForms
 
 /// How a listener shows an application to the client of one request.
 protocol RelayFront: Sendable {
@@ -20,10 +19,11 @@ protocol RelayFront: Sendable {
 
     /// The head for the application; throws if the request must not be relayed.
     func head(of request: Request) throws(Problem) -> RelayedRequest
-    /// Requests with the same key go to the same instance.
-    func key(of request: Request) -> String?
-    /// The head for the client; `member` is given if this node has chosen it.
-    func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    /// The instance that a sticky request wants.
+    func key(of request: Request) -> Affinity?
+    /// The head for the client; `instance` is given if this node has chosen it.
+    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+        -> Response
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields
     func response(for problem: Problem) -> Response
 }
@@ -47,7 +47,7 @@ package final class RequestRelay: Sendable {
         var head: RelayedRequest
         /// The fields as the client has sent them, which its trailers must not repeat.
         let clientFields: HeaderFields
-        let key: String?
+        let key: Affinity?
         let destination: Destination
         let front: any RelayFront
     }
@@ -225,8 +225,7 @@ package final class RequestRelay: Sendable {
         case .member(let name):
             return Course(member: name, place: try place(at: name))
         case .service(let name):
-            let key: Ownership? = key.flatMap { $0.isEmpty ? nil : Ownership(of: $0) }
-            let service: Service = try service(name, hasKey: key != nil)
+            let service: Service = try service(name, hasKey: key?.needsAllMembers == true)
             let place: StreamPlace = try place(at: name.text)
             guard let first = traffic.begin(at: service, key: key) else {
                 throw .noHealthyInstance(service)

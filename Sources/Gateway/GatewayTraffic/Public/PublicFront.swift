@@ -6,6 +6,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
+import ServiceRouting
 import TextForms
 
 /// Shows an application to a visitor, who must learn nothing about the cluster.
@@ -98,9 +99,10 @@ struct PublicFront: RelayFront {
     var buffersBodies: Bool { true }
 
     /// A visitor cannot choose the instance.
-    func key(of request: Request) -> String? { nil }
+    func key(of request: Request) -> Affinity? { nil }
 
-    func response(_ head: RelayedResponse, from member: String?, through relay: String?) -> Response
+    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+        -> Response
     {
         var fields: HeaderFields = head.fields
         fields.removeAll(like: Self.hidden)

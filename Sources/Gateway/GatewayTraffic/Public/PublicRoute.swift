@@ -4,21 +4,28 @@ import GatewayCluster
 import GatewayRequests
 import HTTP1
 package import HTTPServer
+package import Reactor
 import ServiceRouting
 import Synchronization
 import TLS
 import TextForms
 
-/// All that the public listeners serve: the published services, the redirect to TLS, the challenges
-/// of ACME, and the readiness path.
+/// All that the public listeners serve: the published services, the redirects, the challenges of
+/// ACME, and the readiness path.
 package final class PublicRoute: Sendable {
     /// A class, so that a request takes one reference under the lock.
     private final class Rules: Sendable {
         let settings: PublicSettings
         let sites: SiteTable
+        /// Whether no site has stickiness, pages or maintenance, so that no request looks for them.
+        let isPlain: Bool
 
         init(_ settings: PublicSettings) {
-            (self.settings, sites) = (settings, SiteTable(settings.publications))
+            self.settings = settings
+            sites = SiteTable(settings.publications, redirected: Array(settings.redirects.keys))
+            isPlain =
+                settings.stickiness.isEmpty && settings.pages.byHost.isEmpty
+                && settings.maintenance.isEmpty
         }
     }
 
@@ -37,10 +44,16 @@ package final class PublicRoute: Sendable {
     package var quota: any ConnectionQuota { visitors }
     package var settings: PublicSettings { rules.withLock { $0 }.settings }
 
+    package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
+        rules.withLock { $0 }.settings.balancers.contains(peer)
+    }
+
     package func adopt(_ settings: PublicSettings) {
         let next: Rules = Rules(settings)
         rules.withLock { $0 = next }
         visitors.adopt(settings)
+        let byAddress: Set<ServiceName> = Set(settings.stickiness.filter { $1 == .address }.keys)
+        relay.traffic.stickyForwards.withLock { $0 = byAddress }
         if !settings.listeners.isEmpty { relay.disk.set(limit: settings.bufferBytes) }
     }
 
@@ -66,6 +79,7 @@ package final class PublicRoute: Sendable {
         router.admission = { head in
             let site = self.rules.withLock { $0 }.sites.site(at: head.fields["Host"] ?? "")?.site
             if case .service? = site?.match(head.path) { return nil }
+            if site?.isRedirected == true, head.path.hasPrefix("/") { return nil }
             return ChallengeFiles.isChallenge(head.path) ? nil : .bare(.notFound)
         }
         return router
@@ -85,7 +99,17 @@ package final class PublicRoute: Sendable {
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
         let front: PublicFront = PublicFront(request, trusting: rules.settings.proxies)
         switch found?.site.match(path) {
-        case .nothing, nil: return answer(request, front, .bare(.notFound), error: "not-found")
+        case .nothing, nil:
+            guard let found, found.site.isRedirected, path.hasPrefix("/"),
+                let target = rules.settings.redirect(of: found.host)
+            else { return answer(request, front, .bare(.notFound), error: "not-found") }
+            let response: Response = target.response(
+                to: request,
+                isSecure: front.isSecure,
+                upgrade: isChallenge ? nil : redirect,
+                rules.settings
+            )
+            return answer(request, front, response, error: nil)
         case .ambiguous: return answer(request, front, .bare(.badRequest), error: "bad-request")
         case .service(let service):
             if let redirect, !front.isSecure, !isChallenge, let host = found?.host,
@@ -93,7 +117,18 @@ package final class PublicRoute: Sendable {
             {
                 return answer(request, front, redirect.response(to: request, at: host), error: nil)
             }
-            return relay.relay(request, client, front: front, to: .service(service))
+            guard !rules.isPlain, let host = found?.host else {
+                return relay.relay(request, client, front: front, to: .service(service))
+            }
+            let pages: ErrorPages = rules.settings.pages
+            if !isChallenge, rules.settings.isInMaintenance(host) {
+                return answer(request, front, pages.maintenance(at: host), error: "maintenance")
+            }
+            let stickiness: Stickiness? = rules.settings.stickiness[service]
+            let own: any RelayFront =
+                stickiness == nil && pages.byHost.isEmpty
+                ? front : SiteFront(front, of: request, at: host, to: service, stickiness, pages)
+            return relay.relay(request, client, front: own, to: .service(service))
         }
     }
 
@@ -146,10 +181,6 @@ package struct SecureRedirect: Sendable {
         // A visitor who asked for port 80 and arrived at another came through a mapping of ports.
         let asked: String = HostPort(authority: request.fields["Host"] ?? "").port ?? "80"
         let isUsual: Bool = securePort == "443" || asked == "80" && plainPort != "80"
-        let query: String = request.rawQuery.map { "?" + $0 } ?? ""
-        let url: String = "https://\(host)\(isUsual ? "" : ":" + securePort)\(request.path)\(query)"
-        // All clients know 301, but only 308 keeps another method and its body.
-        let reads: Bool = request.method == .get || request.method == .head
-        return Response(HTTPStatus(reads ? 301 : 308), fields: ["Location": url])
+        return .redirect(request, to: "https://\(host)\(isUsual ? "" : ":" + securePort)")
     }
 }

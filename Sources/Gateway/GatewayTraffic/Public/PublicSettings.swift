@@ -3,6 +3,7 @@
 package import GatewayRequests
 import MemberAddresses
 import Reactor
+package import ServiceRouting
 package import TLS
 package import Wire
 
@@ -19,6 +20,13 @@ package struct PublicSettings: Sendable {
 
     package var listeners: [Listener] = []
     package var publications: [Publication] = []
+    /// The targets of redirected hosts and wildcards.
+    package var redirects: [String: HostRedirect] = [:]
+    /// The hosts and wildcards that are in maintenance.
+    package var maintenance: Set<String> = []
+    package var pages: ErrorPages = ErrorPages()
+    /// The sticky services; `address` holds for forwards too.
+    package var stickiness: [ServiceName: Stickiness] = [:]
     package var certificates: HostCertificates = HostCertificates()
     /// Hosts, also like `*.example.com`, whose certificate may be among the unusable files.
     package var hostsAwaitingCertificate: Set<String> = []
@@ -29,6 +37,8 @@ package struct PublicSettings: Sendable {
     /// The origin that has the challenges which this node lacks.
     package var challengePeer: WebOrigin?
     package var proxies: TrustedProxies = TrustedProxies()
+    /// The peers that begin each connection with a header of the PROXY protocol.
+    package var balancers: TrustedProxies = TrustedProxies()
     /// The path at which a balancer asks whether to send visitors here.
     package var readyPath: String?
     /// How long `readyPath` fails before the listeners close.
@@ -51,6 +61,12 @@ package struct PublicSettings: Sendable {
                 && publishedName(of: host).map(hostsAwaitingCertificate.contains) == true
     }
 
+    func isInMaintenance(_ host: String) -> Bool {
+        !maintenance.isEmpty
+            && (maintenance.contains(host)
+                || publishedName(of: host).map(maintenance.contains) == true)
+    }
+
     /// The host or the wildcard under which `host` is published.
     package func publishedName(of host: String) -> String? {
         [host, Publication.wildcard(of: host)].first { name in
@@ -68,7 +84,7 @@ package struct PublicSettings: Sendable {
     }
 }
 
-/// The clients whose forwarding headers count.
+/// The clients that may say who their own client is.
 package struct TrustedProxies: Equatable, Sendable {
     package var networks: [NetworkPrefix] = []
     /// Whether all clients of a unix socket are among them.

@@ -23,6 +23,12 @@ package struct Publication: Equatable, Sendable {
         guard Self.isHost(host) else { return nil }
     }
 
+    /// Reads a host or a wildcard, and returns its canonical form.
+    package static func host(_ text: String) -> String? {
+        let host: String = HostName.canonical(text)
+        return isHost(host) ? host : nil
+    }
+
     /// The wildcard that stands for `host`: `*.example.com` for `www.example.com`.
     package static func wildcard(of host: String) -> String { "*" + host.drop { $0 != "." } }
 
@@ -60,6 +66,8 @@ struct SiteTable: Sendable {
                 .map { ($0.prefix, LoosePath($0.prefix), $0.service) }
         }
 
+        var isRedirected: Bool { entries.isEmpty }
+
         /// Finds the service of a path.
         ///
         /// The path goes to the application as it is. So it must have the same prefix for a server
@@ -78,8 +86,10 @@ struct SiteTable: Sendable {
 
     private let sites: [String: Site]
 
-    init(_ publications: [Publication]) {
+    /// A redirected host has an empty site, which hides the site of a wildcard.
+    init(_ publications: [Publication], redirected: [String] = []) {
         sites = Dictionary(grouping: publications, by: \.host).mapValues { Site($0) }
+            .merging(redirected.map { ($0, Site([])) }) { published, _ in published }
     }
 
     /// The site of a `Host`, with the host's name in its canonical form.

@@ -24,7 +24,7 @@ final class VisitorQuota: ConnectionQuota {
         return state.withLock { state in
             let each: Int = state.settings.connectionsPerAddress
             if let network, each > 0, state.byNetwork[network, default: 0] >= each,
-                !state.settings.proxies.contains(peer)
+                !state.settings.proxies.contains(peer), !state.settings.balancers.contains(peer)
             {
                 return .tooManyConnections(limit: each)
             }

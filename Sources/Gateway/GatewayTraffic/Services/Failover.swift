@@ -5,7 +5,6 @@ import GatewayRequests
 import HTTP1
 import ServiceRouting
 import Synchronization
-import TextForms
 
 /// The way of one request through the instances of a service; `ProxiedRequest` keeps it.
 struct Failover: Sendable {
@@ -13,7 +12,7 @@ struct Failover: Sendable {
     static let keyField: String = "Pingd-Key"
 
     private let traffic: ServiceTraffic
-    private let key: Ownership?
+    private let key: Affinity?
     private var history: AttemptHistory
     /// `nil` once the request has ended.
     private(set) var attempt: ServiceTraffic.Attempt?
@@ -27,7 +26,7 @@ struct Failover: Sendable {
     init(
         _ first: ServiceTraffic.Attempt,
         of traffic: ServiceTraffic,
-        key: Ownership?,
+        key: Affinity?,
         for request: RelayedRequest
     ) {
         (attempt, self.traffic, self.key) = (first, traffic, key)

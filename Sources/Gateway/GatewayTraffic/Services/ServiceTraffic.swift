@@ -7,7 +7,6 @@ import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
-import TextForms
 
 /// This node's requests to services: where each goes, and whether its instance hangs.
 ///
@@ -53,6 +52,8 @@ package final class ServiceTraffic: Sendable {
     private let monitor: RequestMonitor
     private let state = Mutex(State())
     private let alarm = Alarm()
+    /// The services whose forwarded connections are sticky by their client's address.
+    let stickyForwards: Mutex<Set<ServiceName>> = Mutex([])
 
     package init(access: NodeAccess, counts: ProxyCounts, monitor: RequestMonitor) {
         self.access = access
@@ -63,7 +64,7 @@ package final class ServiceTraffic: Sendable {
     // MARK: Requests
 
     /// Chooses the instance for a new request; `nil` without a healthy one.
-    func begin(at service: Service, key: Ownership?, isTCP: Bool = false) -> Attempt? {
+    func begin(at service: Service, key: Affinity?, isTCP: Bool = false) -> Attempt? {
         let now = MonotonicClock.now
         return state.withLock { state in
             state.loads[service.name, default: Self.newLoad(at: now)].budget.earn()
@@ -74,7 +75,7 @@ package final class ServiceTraffic: Sendable {
     /// Chooses another instance for a request that has failed; `nil` if it is not repeated.
     func repeated(
         _ former: Attempt,
-        key: Ownership?,
+        key: Affinity?,
         after failure: AttemptFailure,
         _ history: inout AttemptHistory,
         isTCP: Bool = false
@@ -106,12 +107,12 @@ package final class ServiceTraffic: Sendable {
     private func choose(
         _ service: ServiceName,
         among candidates: Candidates,
-        _ key: Ownership?,
+        _ key: Affinity?,
         _ state: inout State,
         at now: Instant
     ) -> Attempt? {
         let instance: InstanceKey? = state.loads[service]?.balancer
-            .begin(among: reachable(candidates), score: key?.score, at: now)
+            .begin(among: reachable(candidates), for: key, at: now)
         guard let instance else { return nil }
         state.lastAttempt += 1
         return Attempt(number: state.lastAttempt, service: service, instance: instance, start: now)

@@ -67,6 +67,10 @@ package struct ServerStatistics: Equatable, Sendable {
     package var acceptFailures = 0
     /// TLS handshakes that failed, or were not complete in time.
     package var handshakeFailures = 0
+    /// Connections closed because their PROXY header was malformed or missing.
+    package var proxyHeadersMalformed = 0
+    /// Connections closed because their PROXY header was not complete in time.
+    package var proxyHeadersLate = 0
     /// Requests without malformed ones.
     package var requests = 0
     /// Responses by the first digit of their status, 1 to 5, at index digit - 1.
@@ -97,7 +101,7 @@ package struct ServerStatistics: Equatable, Sendable {
             \.connectionsOpen, \.connectionsAccepted, \.connectionsRefused,
             \.connectionsRefusedForAddress, \.acceptFailures, \.handshakeFailures, \.requests,
             \.timeouts, \.writeStalls, \.idleTimeouts, \.bodiesCutOff, \.pipelinesHeld, \.parked,
-            \.streams,
+            \.streams, \.proxyHeadersMalformed, \.proxyHeadersLate,
         ]
         for number in numbers { self[keyPath: number] += other[keyPath: number] }
         responsesByClass = zip(responsesByClass, other.responsesByClass).map { $0 + $1 }
@@ -142,6 +146,17 @@ extension ServerStatistics {
         .counter("http_tls_failures", "TLS handshakes that failed or took too long.") {
             $0.handshakeFailures
         },
+        .counter(
+            "http_proxy_header_failures",
+            "Connections of a balancer closed for their PROXY header, by reason.",
+            by: "reason",
+            series: [
+                .init("malformed", named: "http-proxy-headers-malformed") {
+                    $0.proxyHeadersMalformed
+                },
+                .init("timeout", named: "http-proxy-headers-late") { $0.proxyHeadersLate },
+            ]
+        ),
     ]
 
     private static let requests: [Metric<Self>] = [

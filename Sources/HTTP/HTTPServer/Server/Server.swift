@@ -239,6 +239,8 @@ package struct ServerSettings: Sendable {
     package var connectionsPerAddress = 0
     /// A limit that this server shares with others, in place of `connectionsPerAddress`.
     package var quota: (any ConnectionQuota)?
+    /// Whether a peer must begin its connections with a `ProxyHeader`.
+    package var sendsProxyHeader: (@Sendable (SocketAddress) -> Bool)?
     /// Refused connections of one thread that get a response at one time; further ones are closed.
     package var turnedAway: Int = 256
     /// The longest deadline of a later or parked reply; longer ones are cut.

@@ -49,7 +49,10 @@ extension ServerLoop {
         for session in sessions.values {
             session.finish(mayBegin: hasGrace && (session.isNew || !isQuiet))
         }
-        guard !sessions.isEmpty else { return end() }
+        guard !sessions.isEmpty || !headerReaders.isEmpty else { return end() }
+        loop.schedule(at: loop.now + min(grace, Self.lastRequestTime)) { [weak self] in
+            for reader in self?.headerReaders ?? [:] { reader.value.close() }
+        }
         after(min(grace, Self.lastRequestTime)) { $0.finish(mayBegin: false) }
         cutOff(after: grace)
     }

@@ -42,6 +42,8 @@ final class ServerLoop {
     var slowReaders: SlowReaders = SlowReaders()
     var listener: Listener?
     private(set) var sessions: [SessionID: Session] = [:]
+    /// The connections that wait for their PROXY header, by descriptor.
+    var headerReaders: [Int32: ProxyHeaderReader] = [:]
     private var turnedAway = 0
     private var crowd = CrowdMemory()
     private var lastSession: UInt64 = 0
@@ -120,6 +122,12 @@ final class ServerLoop {
 
     func accept(_ stream: consuming StreamSocket) {
         counters.accepted.increment()
+        guard context.settings.sendsProxyHeader?(stream.peer) == true else { return admit(stream) }
+        ProxyHeaderReader(stream, server: self).start()
+    }
+
+    /// Serves or refuses a connection whose client is known.
+    func admit(_ stream: consuming StreamSocket) {
         let refusal = refusal(of: stream.peer)
         if refusal != nil {
             guard turnedAway < context.settings.turnedAway else { return }
@@ -195,8 +203,10 @@ final class ServerLoop {
         }
         slowReaders.remove(session.id)
         crowd.shrink(to: sessions.count)
-        if isEnding, sessions.isEmpty { end() }
+        stopIfDone()
     }
+
+    func stopIfDone() { if isEnding, sessions.isEmpty, headerReaders.isEmpty { end() } }
 }
 
 /// The value of the Date field, rendered once a second.

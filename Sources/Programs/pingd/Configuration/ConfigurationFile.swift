@@ -100,10 +100,10 @@ extension ConfigurationFile {
     }
 
     private static func takesKeys(_ setting: Setting) -> Bool {
-        ["meta", "forward", "publish", "service-register", ServiceRuleText.setting].contains(
-            setting.name
-        )
-            || isAboutInstances(setting)
+        [
+            "meta", "forward", "publish", "public-redirect", "public-page", "service-register",
+            "service-sticky", ServiceRuleText.setting,
+        ].contains(setting.name) || isAboutInstances(setting)
     }
 
     private static func shape(of setting: Setting) -> String {

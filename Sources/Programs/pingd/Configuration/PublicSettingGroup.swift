@@ -23,6 +23,27 @@ enum PublicSettingGroup: SettingGroup {
                 "Lead a host, or a path of it, to a service: example.com=web, "
                     + "example.com/api=api or *.example.com=web; repeatable."
             ),
+        Setting("public-redirect", \.published.redirects, .list("host=host", SiteOptions.redirects))
+            .reloadable
+            .help(
+                "Redirect a host to another, with the same path and query: "
+                    + "www.example.com=example.com; repeatable."
+            ),
+        Setting("public-page", \.published.pages, .list("status=path", SiteOptions.pages))
+            .reloadable
+            .help(
+                "A file to show for 502, 503, 504 or maintenance: 503=/etc/pingd/503.html, or "
+                    + "example.com/503=PATH for one host; repeatable."
+            ),
+        Setting("public-maintenance", \.published.maintenance, .list("host", SiteOptions.hosts))
+            .reloadable
+            .help("Answer 503 with the maintenance page for this published host; repeatable."),
+        Setting("service-sticky", \.published.stickiness, .list("name=how", SiteOptions.stickiness))
+            .reloadable
+            .help(
+                "Keep each visitor at one instance of a service: web=cookie or web=address; "
+                    + "repeatable. address holds for --forward too."
+            ),
         Setting("public-cert", \.publicCertificates, .list("path", PublicCertificates.read))
             .reloadable
             .help(
@@ -43,6 +64,11 @@ enum PublicSettingGroup: SettingGroup {
             .help(
                 "Address or network of a proxy in front whose X-Forwarded headers count, or unix; "
                     + "repeatable. (default: none)"
+            ),
+        Setting("public-proxy-protocol", \.published.balancers, .list("cidr", proxies)).reloadable
+            .help(
+                "Address or network of a TCP balancer that begins each connection with a PROXY "
+                    + "header of version 1 or 2, or unix; repeatable. (default: none)"
             ),
         Setting("public-ready-path", \.published.readyPath, .optional(.value("path", path)))
             .reloadable
@@ -183,10 +209,10 @@ extension HTTPAddress {
 extension Configuration {
     var publicFiles: [ServerFiles] { publicCertificates.compactMap(\.files) }
 
-    /// The published hosts that no certificate names.
+    /// The published and the redirected hosts that no certificate names.
     var hostsWithoutCertificate: [String] {
-        Set(published.publications.map(\.host)).filter { !published.certificates.cover($0) }
-            .sorted()
+        Set(published.publications.map(\.host)).union(published.redirects.keys)
+            .filter { !published.certificates.cover($0) }.sorted()
     }
 
     /// Checks the settings of the public listeners, and loads their certificates.
@@ -196,6 +222,7 @@ extension Configuration {
             http = .tcp(.http)
         }
         try checkPublicListeners()
+        try checkSiteOptions()
         published.listeners = publicListeners.map {
             .init($0.address.listen, isSecure: $0.isSecure)
         }
@@ -216,11 +243,11 @@ extension Configuration {
 
     private func checkPublicListeners() throws(StartFailure) {
         if publicListeners.isEmpty {
-            guard
-                let name = ["publish", "public-cert", "public-ready-path"].first(where: {
-                    given[$0] != nil
-                })
-            else { return }
+            let names: [String] = [
+                "publish", "public-cert", "public-ready-path", "public-redirect", "public-page",
+                "public-maintenance", "public-proxy-protocol",
+            ]
+            guard let name = names.first(where: { given[$0] != nil }) else { return }
             throw failure(of: name, "works only with --public-listen; add that")
         }
         guard node.lanes else {

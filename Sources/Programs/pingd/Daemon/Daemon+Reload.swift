@@ -104,7 +104,9 @@ extension Daemon {
         if applied.contains(where: { ["http-tls-cert", "public-cert"].contains($0.name) }) {
             warnOfCertificate(of: gateway)
         }
-        if applied.contains(where: { ["publish", "public-cert"].contains($0.name) }) {
+        if applied.contains(where: {
+            ["publish", "public-redirect", "public-cert"].contains($0.name)
+        }) {
             warnOfPublicFiles(in: next)
         }
         if applied.contains(where: { ["service-register", "http-token-file"].contains($0.name) }) {

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+import HTTPServer
+import TextForms
+
+/// The target of one entry of `--public-redirect`.
+package struct HostRedirect: Equatable, Sendable {
+    /// In lower case.
+    package let host: String
+    /// Scheme, host and port; `nil` if only the host was given.
+    private let origin: String?
+
+    /// Reads `HOST`, or `http[s]://HOST[:PORT]`; `nil` for any other form.
+    package init?(_ text: String) {
+        let lower: String = text.lowercased()
+        let scheme: String? = ["http://", "https://"].first { lower.hasPrefix($0) }
+        var authority: Substring = lower.dropFirst(scheme?.count ?? 0)
+        if authority.hasSuffix("/") { authority.removeLast() }
+        let parts: HostPort = HostPort(authority: String(authority))
+        let port: UInt16? = parts.port.flatMap(HostPort.portNumber)
+        guard let host = Publication.host(parts.host), !host.hasPrefix("*"),
+            !authority.contains("/"), parts.port == nil || scheme != nil && port ?? 0 > 0
+        else { return nil }
+        self.host = host
+        origin = scheme.map { $0 + host + (port.map { ":\($0)" } ?? "") }
+    }
+
+    /// Leads a visitor to the target, and at once to TLS if `upgrade` would do so next.
+    func response(
+        to request: Request,
+        isSecure: Bool,
+        upgrade: SecureRedirect?,
+        _ settings: PublicSettings
+    ) -> Response {
+        if let origin { return .redirect(request, to: origin) }
+        if let upgrade, !isSecure, settings.requiresTLS(host) {
+            return upgrade.response(to: request, at: host)
+        }
+        // The visitor's port leads to this node, and says nothing about a host elsewhere.
+        let isHere: Bool =
+            settings.publishedName(of: host) != nil || settings.redirect(of: host) != nil
+        let port: String? = isHere ? HostPort(authority: request.fields["Host"] ?? "").port : nil
+        let authority: String = host + (port.map { ":" + $0 } ?? "")
+        return .redirect(request, to: (isSecure ? "https://" : "http://") + authority)
+    }
+}
+
+extension PublicSettings {
+    /// The redirect of a host; an exact name, also a published one, comes before a wildcard.
+    package func redirect(of host: String) -> HostRedirect? {
+        if let exact = redirects[host] { return exact }
+        guard let wildcard = redirects[Publication.wildcard(of: host)] else { return nil }
+        return publications.contains { $0.host == host } ? nil : wildcard
+    }
+
+    /// The hosts of a redirect that never ends, up to the first that comes again.
+    package var redirectCycle: [String]? {
+        var ending: Set<String> = []
+        for (source, first) in redirects.sorted(by: { $0.key < $1.key }) {
+            var hosts: [String] = [source]
+            var next: HostRedirect? = first
+            while let host = next?.host, !ending.contains(host) {
+                if hosts.contains(host) { return hosts + [host] }
+                hosts.append(host)
+                next = redirect(of: host)
+            }
+            ending.formUnion(hosts)
+        }
+        return nil
+    }
+}
+
+extension Response {
+    /// A permanent redirect to the same path and query at another origin.
+    static func redirect(_ request: Request, to origin: String) -> Response {
+        let query: String = request.rawQuery.map { "?" + $0 } ?? ""
+        // All clients know 301, but only 308 keeps another method and its body.
+        let reads: Bool = request.method == .get || request.method == .head
+        return Response(
+            HTTPStatus(reads ? 301 : 308),
+            fields: ["Location": origin + request.path + query]
+        )
+    }
+}

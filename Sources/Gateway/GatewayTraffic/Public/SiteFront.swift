@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import Reactor
+import ServiceRouting
+
+/// Adds stickiness and the operator's pages to a `PublicFront`.
+///
+/// A separate type, because a larger `PublicFront` would cost every site's requests an allocation.
+struct SiteFront: RelayFront {
+    private let base: PublicFront
+    private let host: String
+    private let pages: ErrorPages
+    private let cookie: StickyCookie?
+    private let affinity: Affinity?
+
+    init(
+        _ base: PublicFront,
+        of request: Request,
+        at host: String,
+        to service: ServiceName,
+        _ stickiness: Stickiness?,
+        _ pages: ErrorPages
+    ) {
+        (self.base, self.host, self.pages) = (base, host, pages)
+        cookie = stickiness == .cookie ? StickyCookie(of: service) : nil
+        if stickiness == .address {
+            let named = base.forwardedClient.flatMap { SocketAddress(literal: $0, port: 0) }
+            affinity = Affinity(of: named ?? request.client)
+        } else {
+            affinity = cookie?.instance(in: request.fields).map(Affinity.instance)
+        }
+    }
+
+    var forwardedClient: String? { base.forwardedClient }
+    var buffersBodies: Bool { base.buffersBodies }
+
+    func head(of request: Request) throws(Problem) -> RelayedRequest {
+        var head: RelayedRequest = try base.head(of: request)
+        cookie?.remove(from: &head.fields)
+        return head
+    }
+
+    func key(of request: Request) -> Affinity? { affinity }
+
+    /// Sets the cookie only if it changes, so that a late response cannot undo a move.
+    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+        -> Response
+    {
+        var response: Response = base.response(head, from: instance, through: relay)
+        guard let cookie, let instance else { return response }
+        if case .instance(let wanted) = affinity, wanted.matches(instance) { return response }
+        cookie.set(to: instance, isSecure: base.isSecure, in: &response.fields)
+        return response
+    }
+
+    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields {
+        base.responseTrailers(trailers)
+    }
+
+    func response(for problem: Problem) -> Response {
+        pages.applied(to: base.response(for: problem), at: host)
+    }
+}
