@@ -83,6 +83,17 @@ def distance_rows(link: str, title: str) -> Iterator[Row]:
                       "straight", f"{link}-upload-rate")
 
 
+def load_rows(measurement: str) -> Iterator[Row]:
+    yield Row("the gossip thread's share of the CPU under load", measurement, "gossip-share", "",
+              at_most=0.05)
+    yield Row("1 GiB down beside 1,000 visitors who never read", measurement, "unread", "ms",
+              "haproxy")
+    yield Row("the same, of its rate alone", measurement, "unread-share", "", "haproxy",
+              at_least=0.8)
+    yield Row("the next download, of its rate alone", measurement, "unread-next-share", "",
+              "haproxy")
+
+
 ROWS = [
     Row("kill -9 until all of 16 nodes know", "crash", "of-16", "s", "go", ratio_at_most=0.15),
     Row("kill -9 until all of 100 nodes know", "crash", "of-100", "s", "go", ratio_at_most=0.15),
@@ -174,18 +185,33 @@ ROWS = [
         "few-proxy-cpu", ratio_at_most=1.15),
     Row("the same among 1,000 members", "services", "many-service-cpu", "us", "pingd",
         "many-proxy-cpu", ratio_at_most=1.15),
+    *(Row(f"same host, {title}", "local", what, unit, "haproxy", ratio_at_most=most)
+      for title, what, unit, most in [
+          ("CPU for a GET of 1 KiB", "cpu", "us", 0.9),
+          ("one request alone, p50", "alone-p50", "ms", 1.1),
+          ("1 GiB down", "http-down", "ms", 1),
+          ("1 GiB up with --public-buffer 0", "streamed-up", "ms", None),
+          ("1 GiB down, by --forward", "tcp-down", "ms", None),
+      ]),
+    *load_rows("local"),
+    *(Row(f"same host with TLS, {title}", "local", f"tls-{what}", unit, peer)
+      for title, what, unit in [("CPU for a GET of 1 KiB", "cpu", "us"),
+                                ("one request alone, p50", "alone-p50", "ms"),
+                                ("1 GiB down", "down", "ms")]
+      for peer in ["haproxy", "nginx"]),
     Row("public GET of 1 KiB, CPU of both hops", "traffic", "cpu", "us", "haproxy",
-        ratio_at_most=1),
+        ratio_at_most=0.9),
     Row("the same with an access log (other: without)", "traffic", "logged-cpu", "us", "pingd",
         "unlogged-cpu", ratio_at_most=1.1),
     Row("one public request alone, p50", "traffic", "alone-p50", "ms", "haproxy",
-        ratio_at_most=1.3),
-    *(Row(f"1 GiB {way}, {title}", "traffic", f"{kind}-{way}", "ms", "haproxy", ratio_at_most=1.1)
+        ratio_at_most=1.15),
+    *(Row(f"1 GiB {way}, {title}", "traffic", f"{kind}-{way}", "ms", "haproxy", ratio_at_most=1.15)
       for kind, title in [("http", "by HTTP"), ("tcp", "by --forward")] for way in ["down", "up"]),
     Row("1 GiB up, by HTTP with --public-buffer 0", "traffic", "streamed-up", "ms", "haproxy",
-        "http-up", ratio_at_most=1.1),
+        "http-up", ratio_at_most=1.15),
     Row("a small request beside eight downloads, p50", "traffic", "beside-p50", "ms", "haproxy",
         ratio_at_most=1),
+    *load_rows("traffic"),
     *(row for kind, title in STREAMS.items() for row in [
         Row(f"10,000 {title}, memory of each at both hops", "streams", f"{kind}-each", "KiB",
             "haproxy", at_most=16),

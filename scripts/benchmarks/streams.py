@@ -3,6 +3,7 @@
 
     streams.py serve PORT          also takes uploads, and drops them
     streams.py KIND PORT COUNT     KIND is upgrade, events or tcp
+    streams.py unread PORT COUNT   asks the site for its large file, and reads nothing
 
 The client prints "open" when all streams are. After SIGUSR1 it fails if one has ended.
 """
@@ -87,7 +88,24 @@ def hold(kind: str, port: int, count: int) -> None:
         sys.exit(f"{ended} streams have ended")
 
 
+def never_read(port: int, count: int) -> None:
+    for _ in range(count):
+        connection = socket.socket()
+        HELD.append(connection)
+        # With loopback's segments of 64 KiB, each would get megabytes of the kernel's memory.
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1460)
+        connection.connect(("127.0.0.1", port))
+        connection.sendall(b"GET /large HTTP/1.1\r\nHost: site.test\r\n\r\n")
+    for connection in HELD:
+        if (status := connection.recv(12, socket.MSG_PEEK)) != b"HTTP/1.1 200":
+            sys.exit(f"a visitor got {status!r}")
+    print("open", flush=True)
+    signal.pause()
+
+
 if sys.argv[1] == "serve":
     serve(int(sys.argv[2]))
+elif sys.argv[1] == "unread":
+    never_read(int(sys.argv[2]), int(sys.argv[3]))
 else:
     hold(sys.argv[1], int(sys.argv[2]), int(sys.argv[3]))

@@ -6,6 +6,9 @@
 
 # Ports above base: the chat, the first hop, and the second of haproxy.
 chat_offset=41 public_offset=42 site_forward_offset=43 chat_forward_offset=44 to_second_hop=4
+# pingd's default of --http-threads, which haproxy gets too; nginx is one process.
+threads=1
+scheme=http wrk_alone=(--threads 1 --connections 1)
 
 at() { echo "127.0.0.1:$((base + $1))"; }
 
@@ -13,9 +16,14 @@ at() { echo "127.0.0.1:$((base + $1))"; }
 run_haproxy() {
     cat > "$scratch/$1.cfg" <<TEXT
 global
-    maxconn $((($(ulimit -n) - 200) / 2))
+    maxconn $(($(ulimit -n) / 3))
+    nbthread $threads
+    tune.pipesize 1048576
 defaults
     mode http
+    http-reuse always
+    option splice-request
+    option splice-response
     timeout connect 5s
     timeout client 5m
     timeout server 5m
@@ -25,12 +33,16 @@ TEXT
     started+=($!)
 }
 
-# haproxy_sections FROM BIND_OPTIONS SITE CHAT SITE_TCP CHAT_TCP SERVER_OPTIONS
+# haproxy_sections FROM BIND_OPTIONS SITE CHAT SITE_TCP CHAT_TCP SERVER_OPTIONS [LINE_OF_SITE]
 haproxy_sections() {
+    local forwarded=$'http-request del-header X-Forwarded-For\n    option forwardfor'
+    # Only the first hop sees the visitor.
+    (($1 == 0)) || forwarded=
     cat <<TEXT
 listen site
     bind $(at $((public_offset + $1))) $2
-    option forwardfor
+    ${8:-}
+    $forwarded
     use_backend chat if { hdr(host) chat.test }
     server next $(at "$3") $7
 backend chat
@@ -58,6 +70,7 @@ run_haproxy_hops() {
 # run_node_hops KIND [OPTION OF THE FIRST...]
 run_node_hops() {
     local site chat
+    local -x PINGD_HTTP_THREADS=$threads
     site=$(at "$application_offset") chat=$(at "$chat_offset")
     make_keyring
     "${!1}" --name front --bind "$(at 0)" --http "$(at "$to_http")" --keyring "$scratch/keyring" \
@@ -75,8 +88,8 @@ run_node_hops() {
 
 # visit HOST OFFSET PATH [CURL OPTION...]
 visit() {
-    curl --silent --fail --max-time 120 --output /dev/null --header "Host: $1.test" "${@:4}" \
-        "http://$(at "$2")$3"
+    curl --silent --fail --max-time 600 --output /dev/null --header "Host: $1.test" "${@:4}" \
+        "$scheme://$(at "$2")$3"
 }
 
 all_ways_lead_on() {
@@ -84,15 +97,29 @@ all_ways_lead_on() {
         visit chat "$public_offset" / && visit chat "$chat_forward_offset" /
 }
 
-# run_hops KIND [OPTION...]: the applications and both hops, whose pids are then in hops.
-run_hops() {
+wait_for_applications() {
+    wait_for 20 all_ways_lead_on || { echo 'bench: the applications are not reached' >&2; exit 1; }
+}
+
+run_applications() {
     make_application
     run_application "$application"
     python3 scripts/benchmarks/streams.py serve $((base + chat_offset)) &
     started+=($!)
+}
+
+# A hole costs no disk. It is read once before it counts, so that the system has its pages.
+make_large() {
+    truncate --size "${bulk_mib}M" "$application/large"
+    cat "$application/large" > /dev/null
+}
+
+# run_hops KIND [OPTION...]: the applications and both hops, whose pids are then in hops.
+run_hops() {
+    run_applications
     if is_pingd "$1"; then run_node_hops "$@"; else run_haproxy_hops; fi
     hops=("${started[@]:2}")
-    wait_for 20 all_ways_lead_on || { echo 'bench: the applications are not reached' >&2; exit 1; }
+    wait_for_applications
 }
 
 # load_site PREFIX WRK_OPTION...: each request has a URL of its own, and a browser's headers.
@@ -101,7 +128,35 @@ load_site() {
         --header 'Host: site.test' --header 'Accept: text/html,application/xml;q=0.9,*/*;q=0.8' \
         --header 'User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101' \
         --header 'Accept-Language: en-US,en;q=0.5' --header "Cookie: session=$RANDOM$RANDOM" \
-        "http://$(at "$public_offset")/small?page="
+        "$scheme://$(at "$public_offset")/small?page="
+}
+
+# thread_times: for each thread of the hops, its process, path, name and nanoseconds of CPU.
+thread_times() {
+    local pid task
+    for pid in "${hops[@]}"; do
+        for task in "/proc/$pid/task/"*; do
+            echo "$pid $task $(cat "$task/comm" "$task/schedstat" 2> /dev/null | xargs)"
+        done
+    done
+}
+
+# load_with_gossip_share KIND: also prints the gossip thread's share of its node's CPU under that
+# load. Of two nodes, the larger share counts.
+load_with_gossip_share() {
+    thread_times > "$scratch/threads"
+    load_site '' "${wrk_members[@]}"
+    is_pingd "$1" || return 0
+    thread_times | awk '
+        NF < 4 { next }
+        NR == FNR { before[$2] = $4; next }
+        { time = $4 - before[$2]; all[$1] += time }
+        $3 == "memberlist" { gossip[$1] += time }
+        END {
+            for (pid in gossip) if (gossip[pid] / all[pid] >= most) most = gossip[pid] / all[pid]
+            if (most == "") { print "bench: no gossip thread was found" > "/dev/stderr"; exit 1 }
+            print "gossip-share", most
+        }' "$scratch/threads" -
 }
 
 # at_twin COMMAND...: with the ports and pids of two more nodes, before the same applications.
@@ -127,35 +182,58 @@ load_both() {
     done
 }
 
-# time_visit NAME ARGUMENT...: the median of three visits.
+# time_visit NAME ARGUMENT...: the median of some visits.
 time_visit() {
     local i
-    for i in 1 2 3; do visit "${@:2}" --write-out '%{time_total}\n' || exit 1; done | sort -n |
-        awk -v name="$1" 'NR == 2 { print name, $1 * 1000 }'
+    for ((i = 0; i < visits; i++)); do
+        visit "${@:2}" --write-out '%{time_total}\n' || exit 1
+    done | sort -n |
+        awk -v name="$1" -v count="$visits" '2 * NR - 1 == count { print name, $1 * 1000 }'
+}
+
+# hold_streams KIND OFFSET COUNT: returns when streams.py, the last of started, has opened them.
+hold_streams() {
+    : > "$scratch/streams"
+    python3 scripts/benchmarks/streams.py "$1" $((base + $2)) "$3" > "$scratch/streams" &
+    started+=($!)
+    wait_for 180 grep -q open "$scratch/streams" ||
+        { echo "bench: $3 streams did not open" >&2; exit 1; }
+}
+
+# time_downloads: alone, and then beside visitors who ask for the same and never read. The first
+# download beside them runs while their buffers fill.
+time_downloads() {
+    time_visit http-down site "$public_offset" /large > "$scratch/downloads"
+    hold_streams unread "$public_offset" "$unread"
+    visits=1 time_visit unread site "$public_offset" /large >> "$scratch/downloads"
+    visits=1 time_visit unread-next site "$public_offset" /large >> "$scratch/downloads"
+    awk '{ print } NR == 1 { alone = $2; next } { print $1 "-share", alone / $2 }' \
+        "$scratch/downloads"
 }
 
 measure_traffic() {
-    local alone=(--threads 1 --connections 1) downloads
+    local downloads
     run_hops "$1"
-    truncate --size "${bulk_mib}M" "$application/large"
-    cat "$application/large" > /dev/null
-    load_site alone- "${alone[@]}"
-    time_visit http-down site "$public_offset" /large
+    make_large
+    load_site alone- "${wrk_alone[@]}"
     time_visit tcp-down site "$site_forward_offset" /large
     time_visit tcp-up chat "$chat_forward_offset" /large --upload-file "$application/large"
     wrk --threads 1 --connections 8 --duration $((members_seconds + 2)) --timeout 60 \
         --header 'Host: site.test' "http://$(at "$public_offset")/large" > /dev/null &
     downloads=$!
     sleep 1
-    load_site beside- "${alone[@]}"
+    load_site beside- "${wrk_alone[@]}"
     wait "$downloads"
-    load_site '' "${wrk_members[@]}"
+    load_with_gossip_share "$1"
+    time_downloads
+    end_all_nodes
     if is_pingd "$1"; then
-        end_all_nodes
         run_hops "$1" --access-log "$scratch/access.log"
         run_twin "$1" --public-buffer 0
         load_both logged- unlogged-
         at_twin time_visit streamed-up chat "$public_offset" /large -T "$application/large"
+    else
+        run_hops "$1"
     fi
     # The last one, because the disk stays busy for a while after it.
     time_visit http-up chat "$public_offset" /large --upload-file "$application/large"
@@ -176,12 +254,7 @@ measure_streams() {
         load_site warm- "${wrk_members[@]}" > /dev/null
         before=$(hops_kib) offset=$public_offset
         [[ $kind != tcp ]] || offset=$chat_forward_offset
-        : > "$scratch/streams"
-        python3 scripts/benchmarks/streams.py "$kind" $((base + offset)) "$count" \
-            > "$scratch/streams" &
-        started+=($!)
-        wait_for 180 grep -q open "$scratch/streams" ||
-            { echo "bench: $count streams did not open" >&2; exit 1; }
+        hold_streams "$kind" "$offset" "$count"
         awk "BEGIN { print \"$kind-each\", ($(hops_kib) - $before) / $count }"
         if is_pingd "$1"; then load_both "$kind-with-" "$kind-without-"; fi
         kill -USR1 "${started[-1]}"
