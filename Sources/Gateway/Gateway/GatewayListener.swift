@@ -73,7 +73,7 @@ struct GatewayListener: Sendable {
         }
         (settings.identity, settings.quota) = (sites.settings.identity, sites.quota)
         settings.sendsProxyHeader = { sites.sendsProxyHeader($0) }
-        sites.settings.limits.apply(to: &settings)
+        sites.settings.limits.raised(to: gateway.limits).apply(to: &settings)
         // A refused visitor holds a descriptor too, until it has its 503.
         let loops: Int = max(1, gateway.threads * sites.settings.listeners.count)
         settings.turnedAway = min(settings.turnedAway, max(1, Descriptor.limit / 64 / loops))

@@ -172,6 +172,18 @@ package struct GatewayLimits: Equatable, Sendable {
         bodyBytes = own.bodyBytes
     }
 
+    /// These limits, with those of `other` where it allows a request more bytes or more time.
+    package func raised(to other: GatewayLimits) -> GatewayLimits {
+        var limits: GatewayLimits = self
+        for time in [\Self.headerTimeout, \.bodyProgressTimeout, \.writeTimeout] {
+            limits[keyPath: time] = max(self[keyPath: time], other[keyPath: time])
+        }
+        for size in [\Self.requestLineBytes, \.fields, \.headerBytes] {
+            limits[keyPath: size] = max(self[keyPath: size], other[keyPath: size])
+        }
+        return limits
+    }
+
     package func apply(to settings: inout ServerSettings) {
         settings.connections = connections
         settings.connectionsPerAddress = connectionsPerAddress

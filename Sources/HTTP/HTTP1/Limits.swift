@@ -20,7 +20,7 @@ package struct HTTPLimits: Equatable, Sendable {
     package var bodyBytes = 1024 * 1024
     /// Bytes of a chunk-size line with its extensions; above that 400.
     package var chunkLineBytes = 256
-    /// Bytes of all chunk-size lines of a body; above that 400.
+    /// Bytes of all chunk-size lines of a body, beyond three for each byte of content; then 400.
     package var chunkOverheadBytes = 64 * 1024
     /// Time from the first byte of a head to its last; after that 408.
     ///

@@ -201,6 +201,27 @@ import Testing
         #expect(after.taken == 3)
     }
 
+    @Test func `the bytes of another protocol wait for a server that does not read`() {
+        var exchange = ClientExchange(
+            ClientRequest(.get, "/", fields: ["Host": "a", "Upgrade": "websocket"])
+        )
+        exchange.receive("HTTP/1.1 101 X\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+        exchange.connection.write(Array("abc".utf8), at: exchange.now)
+        exchange.advance(by: .seconds(600))
+        exchange.write("def")
+        #expect(exchange.outputText.hasSuffix("\r\n\r\nabcdef"))
+    }
+
+    @Test func `a long request may report its progress any number of times`() {
+        var exchange = ClientExchange(Self.post(.none))
+        for _ in 0..<100 {
+            exchange.receive("HTTP/1.1 102 Processing\r\n\r\n")
+            exchange.advance(by: .milliseconds(100))
+        }
+        exchange.receive(Self.small)
+        #expect(exchange.record.suffix(4) == ["head 200", "body a", "end", "idle"])
+    }
+
     @Test func `a body has a time only where one is set, and while it is read`() {
         var limits = ClientLimits()
         let head = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n"

@@ -81,6 +81,13 @@ import Testing
         )
     }
 
+    @Test func `a body may come in any number of small chunks`() {
+        let start = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
+        let chunks: String = String(repeating: "1\r\ny\r\n", count: 500) + "0\r\n\r\n"
+        let events = transcript(start + chunks) { $0.chunkOverheadBytes = 10 }
+        #expect(events.contains { $0.hasPrefix("200") }, "\(events)")
+    }
+
     @Test func `chunk extensions without end are cut off`() {
         let start = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
         let long = transcript(start + "1;" + String(repeating: "x", count: 300)) { _ in }

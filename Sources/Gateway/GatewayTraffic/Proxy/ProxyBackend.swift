@@ -71,8 +71,7 @@ package final class ProxyBackend: Sendable {
     /// Makes the backend of an application, with the node's limits, thread and counts.
     func serving(_ application: UpstreamSettings) throws(Errno) -> ProxyBackend {
         var client: UpstreamSettings = application
-        client.connectTime = settings.connectTime
-        client.limits.headTime = settings.timeout
+        settings.apply(to: &client)
         client.window = TransportLimits.window
         client.largestPiece = RelaySender.largestPiece
         return ProxyBackend(self, for: try thread.client(client))

@@ -49,6 +49,8 @@ extension ClientConnection {
     ) throws(ResponseFault) -> ClientEvent {
         guard head.status.code >= 200 else {
             guard head.status.code != 101 else { return try upgrade(head) }
+            if now >= interimEnd { interimCount = 0 }
+            if interimCount == 0 { interimEnd = now + .seconds(1) }
             interimCount += 1
             guard interimCount <= limits.interimResponses else {
                 throw .interimResponses(limit: limits.interimResponses)
@@ -181,10 +183,18 @@ extension ClientConnection {
         case .head where !output.isEmpty: return lastWrite + limits.writeStall
         case .head: return sending == .done || sending == .stopped ? since + limits.headTime : nil
         case .body:
-            let write = output.isEmpty ? nil : lastWrite + limits.writeStall
+            let write: Instant? = bodyWriteDeadline
             guard !isHeldBack, let progress = limits.bodyProgress else { return write }
             return min(write ?? lastProgress + progress, lastProgress + progress)
         }
+    }
+
+    /// When the rest of the request is dropped, because the server responds without reading it.
+    ///
+    /// The bytes of another protocol wait instead: neither side would notice the gap.
+    private var bodyWriteDeadline: Instant? {
+        let isUpgraded: Bool = sending == .upgraded || hasEndedUpgrade
+        return output.isEmpty || isUpgraded ? nil : lastWrite + limits.writeStall
     }
 
     /// Acts on a deadline, if one has passed; `next(at:)` may then return a failure.
@@ -195,7 +205,7 @@ extension ClientConnection {
         case .idle: phase = .closed
         case .head: failure = output.isEmpty ? .headTimeout : .writeStall
         case .body:
-            if !output.isEmpty, lastWrite + limits.writeStall <= now { stopSending() }
+            if let write = bodyWriteDeadline, write <= now { stopSending() }
             guard !isHeldBack, let progress = limits.bodyProgress else { return }
             if lastProgress + progress <= now { failure = .bodyTimeout }
         }

@@ -55,7 +55,9 @@ package struct ClientConnection: ~Copyable, Sendable {
     var hasEndedUpgrade = false
     var keepsAlive = false
     var endsWithConnection = false
+    /// The interim responses of the second that ends at `interimEnd`.
     var interimCount = 0
+    var interimEnd: Instant = .origin
     var peerHasEnded = false
     /// Whether a byte of this response has arrived.
     package internal(set) var hasReceived = false

@@ -117,11 +117,11 @@ package struct ClientLimits: Equatable, Sendable {
     package var fieldBytes = 32 * 1024
     /// Bytes of a chunk-size line with its extensions.
     package var chunkLineBytes = 1024
-    /// Interim responses to one request.
+    /// Interim responses within a second; a long request may report its progress with many.
     package var interimResponses = 16
     /// Time from the end of the request, or from an interim response, to the end of the next head.
     package var headTime: Duration = .seconds(60)
-    /// Time in which the server takes no byte of the request.
+    /// Time in which the server takes no byte of the request; another protocol has no limit.
     package var writeStall: Duration = .seconds(30)
     /// Time between two bytes of a body; `nil` waits for ever, which event streams need.
     package var bodyProgress: Duration?

@@ -12,6 +12,9 @@ struct BodyDecoder: Equatable, Sendable {
         case done
     }
 
+    /// Each byte of content earns this much overhead, so that a body may come byte by byte.
+    private static let shortestChunkLine: Int = 3
+
     private var state: State
     private var scanner = LineScanner()
     /// Bytes of all chunks.
@@ -114,7 +117,10 @@ struct BodyDecoder: Equatable, Sendable {
         case .line(let line):
             scanner = LineScanner()
             overhead += line.count + 2
-            guard overhead <= limits.chunkOverheadBytes else { throw .badRequest(.chunkOverhead) }
+            let excess: Int = overhead - limits.chunkOverheadBytes
+            guard excess <= 0 || excess / Self.shortestChunkLine <= total else {
+                throw .badRequest(.chunkOverhead)
+            }
             let size = try Self.chunkSize(bytes, line)
             guard size <= limits.bodyBytes - total else {
                 throw .bodyTooLarge(limit: limits.bodyBytes)
