@@ -11,13 +11,17 @@ package struct TrafficFacts: Sendable {
         let failed: Int
         let requests: Int
         /// Error codes and statuses.
-        let reasons: [String]
+        let codes: [String]
+        /// Sentences that explain the codes, the newest first.
+        package var reasons: [String] = []
+        /// Whether a response was malformed or broke off.
+        package var hasBadResponse: Bool = false
         /// Milliseconds since 1970.
         let since: Int64
 
-        package init(_ failed: Int, of requests: Int, reasons: [String], since: Int64) {
+        package init(_ failed: Int, of requests: Int, codes: [String], since: Int64) {
             (self.failed, self.requests) = (failed, requests)
-            (self.reasons, self.since) = (reasons, since)
+            (self.codes, self.since) = (codes, since)
         }
     }
 
@@ -41,6 +45,9 @@ package struct TrafficFacts: Sendable {
 struct TrafficRules {
     /// Findings of each kind; a view carries only 16 findings to other members.
     private static let limit: Int = 6
+    /// Counts and reasons in one finding; a view carries only eight sentences of evidence.
+    private static let shownCounts: Int = 4
+    private static let shownReasons: Int = 3
     /// The time without a change after which flapping is only a note.
     private static let calmTime: Duration = .seconds(30)
 
@@ -74,36 +81,54 @@ struct TrafficRules {
 
     private func failing(_ service: String, _ all: [TrafficFacts.Failures]) -> FindingBody {
         let instances: [String] = all.compactMap(\.instance)
-        let reasons: Set<String> = Set(all.flatMap(\.reasons))
         let isOutage: Bool = all.contains {
             $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
+        }
+        let isDown: Bool = all.contains { $0.codes.contains("no-healthy-instance") }
+        var seen: Set<String> = []
+        let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
+        let shown: ArraySlice<String> = reasons.prefix(Self.shownReasons)
+        let counts: [String] = all.prefix(Self.shownCounts + Self.shownReasons - shown.count).map {
+            "\($0.instance ?? "In all"): \($0.failed) of \($0.requests) failed in the last "
+                + "minute (\($0.codes.joined(separator: ", ")))."
         }
         return FindingBody(
             .requestsFailing,
             // `service-down` is the error then, and should come first.
-            as: isOutage && !reasons.contains("no-healthy-instance") ? .error : .warning,
+            as: isOutage && !isDown ? .error : .warning,
             of: node.name,
             about: service,
             since: all.map(\.since).min(),
             "Requests from \(node.name) to the service \(service) fail"
                 + (instances.isEmpty ? "." : " at \(instances.inWords)."),
-            advice: Self.advice(for: reasons, service),
-            evidence: all.prefix(7).map {
-                "\($0.instance ?? "In all"): \($0.failed) of \($0.requests) failed in the last "
-                    + "minute (\($0.reasons.joined(separator: ", ")))."
-            }
+            advice: advice(for: all, service),
+            evidence: counts + shown
         )
     }
 
-    private static func advice(for reasons: Set<String>, _ service: String) -> String {
-        if reasons.contains(where: { $0.hasSuffix("not-allowed") }) {
+    private func advice(for all: [TrafficFacts.Failures], _ service: String) -> String {
+        let codes: Set<String> = Set(all.flatMap(\.codes))
+        func has(_ wanted: String...) -> Bool { !codes.isDisjoint(with: wanted) }
+        return if has("proxy-not-allowed") {
             "Check --service-allow at the instance's node, or stop the client."
-        } else if reasons.contains("unknown-service") {
+        } else if has("unknown-service") {
             "Start an instance, or correct the name in --publish or --forward."
-        } else if reasons.contains("no-healthy-instance") {
+        } else if has("no-healthy-instance") {
             "Start, repair or resume an instance; pingctl services \(service) lists them."
-        } else if reasons.contains(where: { $0.hasSuffix("overloaded") }) {
-            "Too many requests are open. Add instances, or raise --proxy-streams."
+        } else if has("overloaded", "upstream-overloaded") {
+            "Too many requests are open. Add instances, or raise --proxy-streams or "
+                + "--service-connections."
+        } else if all.contains(where: \.hasBadResponse) {
+            "The application may take its response for a good one. Ask it directly with "
+                + "curl -i, and mend what is malformed or missing."
+        } else if has("upstream-unreachable") {
+            "Check that the application runs, and listens at the address that pingctl services "
+                + "\(service) shows."
+        } else if has("upstream-timeout", "timeout") {
+            "Find out what the application waits for. If it needs the time, raise "
+                + "--proxy-timeout at \(node.name) and at the instance's node."
+        } else if has("unreachable", "call-lost", "member-not-alive", "no-lane") {
+            "Check the instance's node and the link to it; pingctl doctor tests both."
         } else {
             "Read the application's log; pingctl services \(service) compares the instances."
         }

@@ -178,7 +178,8 @@ package enum UpstreamError: Error, Hashable, Sendable {
         case .headTimeout: "The application did not begin its response in time."
         case .writeStall: "The application did not accept the whole request in time."
         case .bodyTimeout: "The application paused for too long within its response."
-        case .malformed(let fault): "The application's response is malformed (\(fault.reason))."
+        case .malformed(let fault):
+            "The application's response is malformed (\(fault.reason)). \(fault.sentence)"
         case .requestLength: "The body of the request has another length than its Content-Length."
         case .windowExceeded:
             "The body of the request arrived faster than the application accepted it."

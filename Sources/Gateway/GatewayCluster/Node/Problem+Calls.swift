@@ -161,7 +161,9 @@ extension Problem {
                 + "been carried out."
             return Problem(.badGateway, "call-lost", detail, retry: .ifSafe(isIdempotent))
         case .deadline: return .proxyTimeout(member, isIdempotent: isIdempotent)
-        case .cancelled: return .proxyBadAnswer(member)
+        case .cancelled:
+            let detail = "The response of \"\(member)\" broke off."
+            return Problem(.badGateway, "broken-answer", detail)
         case .tooLarge: return .proxyHeadTooLarge
         case .overloaded: return .proxyBusy(member)
         case .stopped: return .stoppedDuringCall
@@ -229,7 +231,8 @@ extension Problem {
     package static let proxyHeadTooLarge = Problem(
         .requestHeaderFieldsTooLarge,
         "head-too-large",
-        "The headers are too large to be passed between members."
+        "The headers are too large to be passed between members: the limits are 512 headers, "
+            + "64 KiB for one, and 128 KiB for all."
     )
 
     package static func proxyNotAlive(_ member: String) -> Problem {
@@ -240,6 +243,14 @@ extension Problem {
     package static func proxyTimeout(_ member: String, isIdempotent: Bool) -> Problem {
         let detail =
             "\"\(member)\" did not respond in time; the request may have been carried out."
+        return Problem(.gatewayTimeout, "timeout", detail, retry: .ifSafe(isIdempotent))
+    }
+
+    /// This node's own time is over; the member may have a longer one.
+    package static func proxyOverdue(_ member: String, isIdempotent: Bool) -> Problem {
+        let detail =
+            "\"\(member)\" did not respond within this node's --proxy-timeout; the request may "
+            + "have been carried out."
         return Problem(.gatewayTimeout, "timeout", detail, retry: .ifSafe(isIdempotent))
     }
 

@@ -16,12 +16,15 @@ extension TrafficFacts {
                 key.instance == nil || seen.healthy.contains(key)
             else { continue }
             let minute: RequestFigures = tally.lastMinute(at: seen.time)
+            let latest: [RequestFailure] = tally.watch.latest
             var found: Failures = Failures(
                 minute.failures,
                 of: minute.requests,
-                reasons: tally.watch.reasons,
+                codes: Set(latest.map(\.code)).sorted(),
                 since: clock - time.nanoseconds / 1_000_000
             )
+            found.reasons = latest.compactMap(\.reason?.sentence)
+            found.hasBadResponse = latest.contains { $0.reason?.isInResponse == true }
             found.instance = key.instance.map(Self.label)
             failures[key.service.text, default: []].append(found)
         }

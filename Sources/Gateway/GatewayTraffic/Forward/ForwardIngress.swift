@@ -135,15 +135,16 @@ final class ForwardIngress: ForwardEnd {
         guard member == nil, let attempt = current?.attempt, attempt.number == number else {
             return
         }
-        guard !move(), isCertain else { return }
-        refuse(.proxy(CallFailure.unreachable, attempt.member, isIdempotent: true))
+        let problem: Problem = .proxy(CallFailure.unreachable, attempt.member, isIdempotent: true)
+        if !move(after: problem), isCertain { refuse(problem) }
     }
 
     /// Calls another instance; returns whether there is one.
-    private func move() -> Bool {
+    private func move(after problem: Problem) -> Bool {
         guard let former = current?.attempt,
             let next = traffic.repeated(former, key: key, after: .notReached, &history, isTCP: true)
         else { return false }
+        record.noteRepeat(after: problem, forwarder.monitor)
         endAttempt(hasFailed: true)
         call(next)
         return true
@@ -168,7 +169,7 @@ final class ForwardIngress: ForwardEnd {
         case .ended(let failure): problem = .proxy(failure, attempt.member, isIdempotent: true)
         case .body, .taken, .stopped: return
         }
-        if !move() { refuse(problem) }
+        if !move(after: problem) { refuse(problem) }
     }
 
     private func connected(_ attempt: ServiceTraffic.Attempt, _ call: CallHandle) {
@@ -196,6 +197,7 @@ final class ForwardIngress: ForwardEnd {
 
     private func refuse(_ problem: Problem) {
         forwarder.refused(at: forward, problem)
+        record.fail(with: problem)
         endAttempt(hasFailed: true)
         abort(problem.body.code)
     }

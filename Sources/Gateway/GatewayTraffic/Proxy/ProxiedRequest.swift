@@ -146,7 +146,11 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     private func conclude(_ failure: TransportFailure, at member: String) -> String? {
         attempt.take()?.transport.cancel()
         let problem = failure.problem(at: member, isIdempotent: order.head.method.isIdempotent)
-        if let next = failover?.move(after: failure.kind, problem) { return next }
+        if let next = failover?.move(after: failure.kind, problem) {
+            record.noteRepeat(after: problem, relay.monitor)
+            return next
+        }
+        record.noteLastAttempt(problem, failure.kind)
         failover?.end(after: failure.kind)
         if failure.isClientsFault, failover?.doubt == nil { record.isClientsFault = true }
         refuse(failover?.doubt ?? problem)
@@ -172,6 +176,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         guard let next = failover?.move(after: failure, problem) else {
             return attempt.transport.withdraw(evenIfSent: isCertain)
         }
+        record.noteRepeat(after: problem, relay.monitor)
         self.attempt.take()?.transport.cancel()
         self.attempt(at: next)
     }

@@ -200,7 +200,8 @@ package final class RequestRelay: Sendable {
         -> StreamedReply
     {
         var record: RequestRecord = record
-        (record.status, record.error) = (Int(response.status.code), problem.body.code)
+        record.status = Int(response.status.code)
+        record.fail(with: problem)
         noteFailure(record)
         return .now(response)
     }

@@ -15,7 +15,7 @@ package enum Stickiness: String, CaseIterable, Sendable {
 /// The cookie that names a visitor's instance of one service.
 struct StickyCookie: Sendable {
     /// What tells shared caches to store a response, whatever `Cache-Control` says.
-    private static let ofSharedCaches: [StaticString] = [
+    private static let ofSharedCaches: FieldNames = [
         "cdn-cache-control", "cloudflare-cdn-cache-control", "surrogate-control",
     ]
 

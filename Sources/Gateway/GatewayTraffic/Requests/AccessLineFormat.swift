@@ -15,8 +15,11 @@ struct AccessLineFormat: Sendable {
     /// Bytes of a line without its texts, and of each text; together less than a pipe's 4,096.
     private static let frameBytes: Int = 448
     private static let textBytes: Int = 256
+    private static let nameBytes: Int = 128
+    private static let reasonBytes: Int = 384
     private static let pathBytes: Int = 1_024
-    private static let lineBytes: Int = frameBytes + 9 * textBytes + pathBytes
+    static let lineBytes: Int =
+        frameBytes + 5 * textBytes + 4 * nameBytes + 2 * reasonBytes + pathBytes
 
     private var time: (clock: Int64, text: String) = (-1, "")
     /// Lines are put together here, because each append to an array calls the runtime.
@@ -38,21 +41,24 @@ struct AccessLineFormat: Sendable {
     private static func put(_ record: RequestRecord, _ line: inout ShortText) {
         switch record.subject {
         case .request(let request):
-            put(#","client":""#, record.forwardedClient ?? host(request.client), &line)
-            put(#","scheme":""#, request.scheme, &line)
+            let client: String = record.forwardedClient ?? host(request.client)
+            put(#","client":""#, client, &line, limit: nameBytes)
+            put(#","scheme":""#, request.scheme, &line, limit: nameBytes)
             put(#","host":""#, request.fields["Host"], &line)
             put(#","method":""#, request.method.name, &line)
             put(#","path":""#, request.rawPath, &line, limit: pathBytes)
             put(#","requestId":""#, request.id, &line)
         case .connection(let client):
-            put(#","client":""#, host(client), &line)
+            put(#","client":""#, host(client), &line, limit: nameBytes)
             line.put(#","scheme":"tcp""#)
         }
-        put(#","service":""#, record.service?.text, &line)
+        put(#","service":""#, record.service?.text, &line, limit: nameBytes)
         put(#","member":""#, record.instance?.member, &line)
-        put(#","instance":""#, record.instance?.id?.text, &line)
+        put(#","instance":""#, record.instance?.id?.text, &line, limit: nameBytes)
         put(#","status":"#, number: record.status, &line)
         put(#","error":""#, record.error, &line)
+        put(#","reason":""#, record.reason?.sentence, &line, limit: reasonBytes)
+        put(#","repeatedAfter":""#, record.repeatedAfter, &line, limit: reasonBytes)
         put(#","attempts":"#, number: record.attempts, &line)
         if let at = record.response?.at { put(#","responseMs":"#, time: at - record.start, &line) }
         put(#","durationMs":"#, time: MonotonicClock.now - record.start, &line)
@@ -108,6 +114,10 @@ struct AccessLineFormat: Sendable {
             guard line.written.count <= end else { return line.put(#"\u2026"#) }
             if scalar.isASCII, isPlain(UInt8(ascii: scalar)) {
                 line.put(byte: UInt8(ascii: scalar))
+                continue
+            }
+            guard scalar != "\"" else {
+                line.put(#"\""#)
                 continue
             }
             for unit in scalar.utf16 {

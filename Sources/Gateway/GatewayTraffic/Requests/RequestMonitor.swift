@@ -48,17 +48,8 @@ package final class RequestMonitor: Sendable {
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
-    func noteRepeated(_ attempt: ServiceTraffic.Attempt, after failure: AttemptFailure) {
-        let reason: String =
-            switch failure {
-            case .notReached, .final: "not reached or not allowed"
-            case .overloaded: "overloaded"
-            case .broken, .badResponse: "bad-upstream-answer"
-            case .stalled, .timedOut: "timeout"
-            case .uncertain: "call-lost"
-            }
-        let key: TrafficKey = TrafficKey(attempt.service, attempt.instance)
-        add(RequestResult(status: 0, failure: reason), to: key, at: MonotonicClock.now)
+    func noteRepeated(at key: TrafficKey, after failure: RequestFailure) {
+        add(RequestResult(status: 0, failure: failure), to: key, at: MonotonicClock.now)
     }
 
     /// Takes a change in the catalogue; `nil` stands for an instance that is not listed.
@@ -76,7 +67,7 @@ package final class RequestMonitor: Sendable {
 
     func count(_ record: RequestRecord) {
         guard let service = record.service else { return }
-        let (now, failure): (Instant, String?) = (MonotonicClock.now, record.failure)
+        let (now, failure): (Instant, RequestFailure?) = (MonotonicClock.now, record.failure)
         func result(since start: Instant) -> RequestResult {
             let wait: Duration? = record.response.map { $0.at - start }
             return RequestResult(status: record.status ?? 0, failure: failure, wait: wait)

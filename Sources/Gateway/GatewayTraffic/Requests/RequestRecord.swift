@@ -35,6 +35,10 @@ struct RequestRecord: Sendable {
     var status: Int?
     /// The code of the error if the application's response is missing or incomplete.
     var error: String?
+    /// Explains `error`, or how the last attempt has failed.
+    var reason: FailureReason?
+    /// The reasons of the attempts before the last one.
+    var repeatedAfter: String?
     /// Bytes of content from the client.
     var bytesIn: Int = 0
     /// Bytes of the application's content for the client.
@@ -50,6 +54,23 @@ struct RequestRecord: Sendable {
 
     mutating func fail(with problem: Problem) {
         error = problem.body.code
+        if reason == nil { reason = FailureReason(problem.body.detail) }
+    }
+
+    /// Notes how the last attempt has failed, though the client may get an earlier one's error.
+    mutating func noteLastAttempt(_ problem: Problem, _ failure: AttemptFailure) {
+        reason = FailureReason(problem.body.detail, isInResponse: failure == .badResponse)
+    }
+
+    /// Notes a failed attempt whose request goes on, and counts it against the present `instance`.
+    mutating func noteRepeat(after problem: Problem, _ monitor: RequestMonitor) {
+        let reason: FailureReason = FailureReason(problem.body.detail)
+        repeatedAfter = repeatedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
+        guard let service, let instance else { return }
+        monitor.noteRepeated(
+            at: TrafficKey(service, instance),
+            after: RequestFailure(problem.body.code, reason)
+        )
     }
 
     /// Notes that the application has begun its response, or has accepted a connection.
@@ -62,10 +83,10 @@ struct RequestRecord: Sendable {
     }
 
     /// The error or the status, if the service has failed its client.
-    var failure: String? {
-        if response != nil, let status, status >= 500 { return "status \(status)" }
+    var failure: RequestFailure? {
+        if response != nil, let status, status >= 500 { return RequestFailure("status \(status)") }
         guard let error, !isClientsFault, !Self.clientErrors.contains(error) else { return nil }
-        return error
+        return RequestFailure(error, reason)
     }
 }
 

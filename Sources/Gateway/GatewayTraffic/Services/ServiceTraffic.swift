@@ -94,7 +94,6 @@ package final class ServiceTraffic: Sendable {
                 return nil
             }
             counts.retries.increment()
-            monitor.noteRepeated(former, after: failure)
             history = next
             return choose(name, among: left, key, &state, at: now)
         }

@@ -91,7 +91,7 @@ enum TransportFailure: Error {
         case .malformed, .unwantedUpgrade: .proxyBadAnswer(member)
         case .upgradeUnknown: .proxyUpgrade(member)
         case .headTooLarge: .proxyHeadTooLarge
-        case .overdue: .proxyTimeout(member, isIdempotent: isIdempotent)
+        case .overdue: .proxyOverdue(member, isIdempotent: isIdempotent)
         }
     }
 

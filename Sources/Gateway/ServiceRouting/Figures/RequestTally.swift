@@ -2,18 +2,48 @@
 
 package import Determinism
 
+/// Explains a failure to the operator; a visitor does not see it.
+package struct FailureReason: Equatable, Sendable {
+    /// Bytes that are kept; the sentence may come from another member.
+    private static let limit: Int = 400
+
+    package let sentence: String
+    /// Whether the application has sent a response that is malformed or breaks off.
+    package let isInResponse: Bool
+
+    package init(_ sentence: String, isInResponse: Bool = false) {
+        let isShort: Bool = sentence.utf8.count <= Self.limit
+        self.sentence =
+            isShort
+            ? sentence : String(decoding: sentence.utf8.prefix(Self.limit), as: UTF8.self) + "…"
+        self.isInResponse = isInResponse
+    }
+}
+
+/// What a service has done wrong with one request.
+package struct RequestFailure: Equatable, Sendable {
+    /// An error code, or the application's status.
+    package let code: String
+    package let reason: FailureReason?
+
+    package init(_ code: String, _ reason: FailureReason? = nil) {
+        self.code = code
+        self.reason = reason
+    }
+}
+
 /// How a request, a forwarded connection or one attempt has ended.
 package struct RequestResult: Sendable {
     let status: Int
-    let failure: String?
+    let failure: RequestFailure?
     let bucket: Int?
     let seconds: Double
 
     /// - Parameters:
     ///   - status: 0 without an HTTP response.
-    ///   - failure: an error code or a status; `nil` unless the service is to blame.
+    ///   - failure: `nil` unless the service is to blame.
     ///   - wait: the time until the application's response began, if it did.
-    package init(status: Int, failure: String? = nil, wait: Duration? = nil) {
+    package init(status: Int, failure: RequestFailure? = nil, wait: Duration? = nil) {
         (self.status, self.failure) = (status, failure)
         bucket = wait.map(ResponseTimes.bucket)
         seconds = Double(wait?.nanoseconds ?? 0) / 1e9
@@ -53,7 +83,7 @@ package struct RequestTally: Sendable {
         byStatus[min(max(result.status / 100, 0), 5)] += 1
         seconds += result.seconds
         lastUse = now
-        if let reason = result.failure { return watch.fail(total.requests, reason, at: now) }
+        if let failure = result.failure { return watch.fail(total.requests, failure, at: now) }
         if result.bucket != nil { watch.succeed(at: now) }
         return false
     }
@@ -83,13 +113,13 @@ package struct FailureWatch: Sendable {
     /// When the trouble ends without such a response; longer than the longest ejection.
     private static let expiry: Duration = .seconds(40)
 
-    private var failures: [(request: Int, at: Instant, reason: String)] = []
+    private var failures: [(request: Int, at: Instant, failure: RequestFailure)] = []
     private var trouble: (start: Instant, last: Instant)?
 
     package init() {}
 
-    /// The reasons of the latest failures, each once.
-    package var reasons: [String] { Set(failures.map(\.reason)).sorted() }
+    /// The latest failures, the newest first.
+    package var latest: [RequestFailure] { failures.reversed().map(\.failure) }
 
     /// For how long requests have been failing; `nil` if they are not.
     package func failingTime(at now: Instant) -> Duration? {
@@ -101,10 +131,10 @@ package struct FailureWatch: Sendable {
     }
 
     /// Returns whether the trouble begins with this failure.
-    mutating func fail(_ request: Int, _ reason: String, at now: Instant) -> Bool {
+    mutating func fail(_ request: Int, _ failure: RequestFailure, at now: Instant) -> Bool {
         failures.removeAll { now - $0.at > Self.memory }
         if failures.count == Self.keptFailures { failures.removeFirst() }
-        failures.append((request, now, reason))
+        failures.append((request, now, failure))
         let isFrequent: Bool = Self.rules.contains { rule in
             failures.count { request - $0.request < rule.among } >= rule.failures
         }

@@ -135,7 +135,7 @@ package enum ResponseFault: Error, Hashable, Sendable {
     case statusLineTooLong(limit: Int)
     /// The server changes (101) to a protocol that the request has not asked for.
     case upgrade
-    /// There are more than `limit` interim responses before the final one.
+    /// There are more than `limit` interim responses within a second.
     case interimResponses(limit: Int)
     /// The response breaks a rule that it shares with requests.
     case grammar(RequestFlaw)
@@ -160,6 +160,23 @@ package enum ResponseFault: Error, Hashable, Sendable {
             case .bodyTooLarge: .grammar(.chunkSize)
             case .timeout, .expectationFailed: .grammar(.incomplete)
             }
+    }
+
+    /// The explanation for the operator.
+    package var sentence: String {
+        switch self {
+        case .statusLine: "The first line must be a version and a status, such as HTTP/1.1 200 OK."
+        case .version: RequestFlaw.version.sentence
+        case .statusLineTooLong(let limit): "The first line exceeds \(limit) bytes."
+        case .upgrade: "The status 101 names no protocol that the client has offered."
+        case .interimResponses(let limit): "More than \(limit) interim responses came in a second."
+        case .grammar(.controlCharacter): "The first line or a header has a control character."
+        case .grammar(.emptyLines), .grammar(.incomplete): "The status line is missing."
+        case .grammar(let flaw): flaw.sentence
+        case .tooManyFields(let limit): "There are more than \(limit) headers."
+        case .fieldsTooLarge(let limit): "The headers exceed \(limit) bytes."
+        case .unknownTransferCoding: "Transfer-Encoding may only be chunked."
+        }
     }
 
     /// The name in messages and tests.

@@ -12,7 +12,11 @@ import Testing
 /// When requests count as failing and instances as flapping, on a virtual clock.
 @Suite(.scoped) struct TrafficRuleTests {
     private let good = RequestResult(status: 200, wait: .milliseconds(9))
-    private let bad = RequestResult(status: 500, failure: "status 500", wait: .milliseconds(900))
+    private let bad = RequestResult(
+        status: 500,
+        failure: RequestFailure("status 500"),
+        wait: .milliseconds(900)
+    )
     private let api: ServiceName
 
     init() throws { api = try #require(ServiceName("api")) }
@@ -92,6 +96,18 @@ import Testing
             (facts.node, facts.reported) = (.known(asker), reported)
             #expect(Assessment(facts).findings.map(\.severity) == [severity])
         }
+    }
+
+    @Test func `a finding has each reason once, within the evidence that members pass on`() throws {
+        var host = NodeFacts(name: "a")
+        host.traffic.failures["api"] = (0..<20).map { number in
+            var found = TrafficFacts.Failures(2, of: 9, codes: ["timeout"], since: 0)
+            found.reasons = ["Same.", "Number \(number)."]
+            return found
+        }
+        let evidence: [String] = try #require(host.findings.first).evidence
+        #expect(evidence.count == 7 && evidence.suffix(3) == ["Same.", "Number 0.", "Number 1."])
+        #expect(FailureReason(String(repeating: "é", count: 999)).sentence.utf8.count < 450)
     }
 
     @Test func `a report is read as written, and a damaged one cannot overflow a sum`() throws {

@@ -5,6 +5,7 @@ import Foundation
 import GatewayAPI
 import Memberlist
 import Reactor
+import ServiceRouting
 import TestSupport
 import Testing
 
@@ -158,6 +159,21 @@ import Testing
             let read = try #require(fields?["error"] as? String)
             #expect(read == text || count > 30 && read.unicodeScalars.last == "…")
         }
+    }
+
+    @Test(arguments: ["x", "\"", "😀"])
+    func `the longest line fits into one write to a pipe`(character: String) throws {
+        let text = String(repeating: character, count: 2_000)
+        var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
+        (record.error, record.repeatedAfter) = (text, text)
+        (record.instance, record.reason) = (InstanceKey(text), FailureReason(text))
+        var format = AccessLineFormat()
+        format.append(record, at: 0, to: &line)
+        let fields = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any]
+        for name in ["reason", "repeatedAfter"] {
+            #expect((fields?[name] as? String)?.hasSuffix(character + "…") == true)
+        }
+        #expect(line.count < 1_500 && AccessLineFormat.lineBytes <= 4_096)
     }
 
     @Test func `the writer is woken once for a batch, and each line is written or lost`() {
