@@ -272,6 +272,31 @@ struct ReloadedNode {
         try eventually { try back.process.ask("GET /status").body.contains("standby-failing") }
     }
 
+    @Test func `a cancel of PostgreSQL reaches each server before its client hears the end`() throws
+    {
+        let cancel: [UInt8] = [0, 0, 0, 16, 4, 210, 22, 46, 1, 2, 3, 4, 5, 6, 7, 8]
+        let (received, closed) = (Watched(0), Watched(0))
+        let servers: [ScriptedServer] = try (0..<3).map { _ in
+            try ScriptedServer { connection, _ in
+                guard try connection.bytes(cancel.count) == cancel else { return }
+                received.update { $0 += 1 }
+                try eventually { received.value >= 3 }
+                closed.update { $0 += 1 }
+            }
+        }
+        let services: [String] = servers.enumerated().map {
+            "db/i\($0)=tcp://127.0.0.1:\($1.listener.port)"
+        }
+        let back = try ReloadedNode("back", "service: \(services)\nservice-allow: db=front")
+        let front = try ReloadedNode("front", forward, joining: back)
+        try front.wait(forHealthy: 3, of: "db")
+        #expect(front.hasLogged("forward is listening"))
+        let client = try TestConnection(address)
+        try client.send(cancel)
+        #expect(try client.restUntilClose() == "")
+        #expect(received.value == 3 && closed.value == 3)
+    }
+
     @Test func `a drain waits for connections, and resets them at its timeout`() throws {
         let (front, back) = try pair(service(try echo()))
         let client = try greeted()

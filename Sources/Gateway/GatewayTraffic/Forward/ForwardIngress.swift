@@ -35,6 +35,8 @@ final class ForwardIngress: ForwardEnd {
     /// The other end, if the instance is on this host.
     private weak var localEnd: ForwardEgress?
     private var timer: TimerID?
+    /// The server's events, while copies of the client's `PostgresCancel` are under way.
+    private var heldEvents: [CallEvent]?
 
     private var loop: EventLoop { connections.loop }
     private var traffic: ServiceTraffic { forwarder.traffic }
@@ -156,6 +158,7 @@ final class ForwardIngress: ForwardEnd {
 
     func receive(_ event: CallEvent, attempt number: UInt64) {
         guard let (attempt, call) = current, attempt.number == number else { return }
+        guard heldEvents == nil else { return heldEvents?.append(event) ?? () }
         guard member == nil else { return pump?.receive(event) ?? () }
         let problem: Problem
         switch event {
@@ -180,6 +183,14 @@ final class ForwardIngress: ForwardEnd {
         traffic.responded(attempt, to: history.target, status: 200)
         place?.becomeEndless()
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
+        var reader: PostgresCancelReader = PostgresCancelReader()
+        pump?.observer = { [weak self] bytes in
+            let result: PostgresCancelReader.Result = reader.read(bytes)
+            if case .request(let request) = result {
+                self?.sendCopies(of: PostgresCancel(request: request, original: attempt))
+            }
+            return result == .undecided
+        }
         pump?.start(call) { [self] end in
             switch end {
             case .complete:
@@ -191,6 +202,19 @@ final class ForwardIngress: ForwardEnd {
             case .callFailed: abort("connection-reset")
             }
         }
+    }
+
+    /// Holds back the server's close meanwhile: after it, a copy could cancel the next query.
+    private func sendCopies(of cancel: PostgresCancel) {
+        heldEvents = []
+        Task { [handle, access = forwarder.access] in
+            await cancel.sendCopies(through: access)
+            handle.post { ($0 as? ForwardIngress)?.releaseEvents() }
+        }
+    }
+
+    private func releaseEvents() {
+        for event in heldEvents.take() ?? [] { pump?.receive(event) }
     }
 
     // MARK: The end

@@ -26,6 +26,8 @@ final class StreamPump {
     /// How long the last bytes of a failed socket, often an error message, have to get on the lane.
     private static let lastBytesTime: Duration = .milliseconds(10)
 
+    /// Sees the first bytes that are read from the socket, until it returns false.
+    var observer: (([UInt8]) -> Bool)?
     private(set) var bytesRead: Int = 0
     private(set) var bytesWritten: Int = 0
     private let socket: StreamSocket
@@ -146,6 +148,7 @@ final class StreamPump {
             isReadable = piece.count == LaneLimits.pieceBytes || isEndWaiting
             isBulk = piece.count >= Splicer.leastBytes
             bytesRead += piece.count
+            if observer?(piece) == false { observer = nil }
             let isSmall: Bool = piece.count < Self.smallPiece
             send(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece)
         }
