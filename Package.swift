@@ -60,7 +60,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("HTTP1", "Determinism", "TextForms"),
         module("TLS", "COpenSSL", "Reactor"),
         module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
-        module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms"),
+        module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms", deque),
     ],
     "Gossip": [
         module("Wire"),

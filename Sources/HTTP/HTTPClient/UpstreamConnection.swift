@@ -169,13 +169,8 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     private func connectFailed() {
-        var words = "the connection was not made"
-        do throws(Errno) {
-            _ = try socket.read(into: upstream.buffer)
-        } catch {
-            words = error.description
-        }
-        giveUpConnecting(.unreachable(words))
+        let words: String? = socket.pendingError()?.description
+        giveUpConnecting(.unreachable(words ?? "the connection was not made"))
     }
 
     /// Carries the TLS handshake on, if there is one; returns whether it is complete.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DequeModule
 import Determinism
 import HTTP1
 import Reactor
@@ -18,9 +19,13 @@ final class UpstreamPool {
     private var idle: [UpstreamConnection] = []
     /// Idle connections that wait for the next step of a login, by its owner.
     private var logins: [String: UpstreamConnection] = [:]
-    private var waiting: [ActiveRequest] = [] {
-        didSet { shared.count { $0.waiting += waiting.count - oldValue.count } }
+    private var waiting: Deque<ActiveRequest> = [] {
+        didSet {
+            let growth: Int = waiting.count - exchange(&countedWaiting, with: waiting.count)
+            shared.count { $0.waiting += growth }
+        }
     }
+    private var countedWaiting: Int = 0
     private var crowd: CrowdMemory = CrowdMemory()
     private var waitingTimer: TimerID?
     /// Whether the upstream's unix socket has no room for a connection, and is tried again soon.
@@ -82,7 +87,9 @@ final class UpstreamPool {
         let connection: UpstreamConnection? = exchange.connection
         exchange.end()
         connection?.close()
-        if connection == nil, !waiting.isEmpty { waiting.removeAll { $0 === exchange } }
+        if connection == nil, let index = waiting.firstIndex(where: { $0 === exchange }) {
+            waiting.remove(at: index)
+        }
     }
 
     /// Sends `exchange` again over a new connection, because the upstream may have closed the idle
@@ -219,7 +226,7 @@ final class UpstreamPool {
 
     /// Lets a request that has had its turn wait before all others.
     private func waitAhead(_ exchange: ActiveRequest) {
-        waiting.insert(exchange, at: 0)
+        waiting.prepend(exchange)
         setWaitingTimer()
     }
 

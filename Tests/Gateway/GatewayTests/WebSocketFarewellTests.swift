@@ -18,7 +18,7 @@ import Testing
         var farewell = WebSocketFarewell()
         var found: [Int] = []
         for range in [0..<drain, drain..<cut, cut..<stream.count] {
-            if let index = farewell.place(inServers: Array(stream[range])) {
+            if let index = farewell.place(inServers: Array(stream[range])[...]) {
                 found.append(range.lowerBound + index)
             }
             farewell.isWanted = true

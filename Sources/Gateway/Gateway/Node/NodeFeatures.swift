@@ -77,7 +77,7 @@ final class NodeFeatures: Sendable {
         )
         monitor = RequestMonitor(log: parts.accessLog)
         trafficRoute = TrafficRoute(access: access, monitor: monitor)
-        traffic = ServiceTraffic(access: access, counts: proxyCounts, monitor: monitor)
+        traffic = ServiceTraffic(access: access, counts: proxyCounts)
         streams = proxy?.streams ?? StreamLimit()
         relay = RequestRelay(
             access: access,

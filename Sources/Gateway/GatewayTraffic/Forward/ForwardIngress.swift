@@ -91,7 +91,11 @@ final class ForwardIngress: ForwardEnd {
                 ?? (loop.now < forwarder.start + Self.searchTime)
     }
 
-    private func call(_ attempt: ServiceTraffic.Attempt) {
+    private func call(_ chosen: ServiceTraffic.Attempt) {
+        var attempt: ServiceTraffic.Attempt = chosen
+        traffic.watch(&attempt) { [handle] number, _, isCertain in
+            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
+        }
         record.attempts += 1
         record.instance = attempt.instance
         let listener: CallListener = handle.listener(attempt: attempt.number)
@@ -99,11 +103,8 @@ final class ForwardIngress: ForwardEnd {
         current = (
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )
-        traffic.watch(attempt) { [handle] number, _, isCertain in
-            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
-        }
         timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
-            interrupt(attempt.number, isCertain: true)
+            interrupt(chosen.number, isCertain: true)
         }
     }
 

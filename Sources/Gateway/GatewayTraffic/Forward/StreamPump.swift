@@ -129,7 +129,7 @@ final class StreamPump {
     private func read() {
         var splices: Int = 0
         while let handle = call?.handle, isReadable, !hasReadEnd, untaken < Self.window {
-            if isBulk, farewell.isOver, let peer, peer.takesSplices {
+            if isBulk, observer == nil, takesSplices, let peer, peer.takesSplices {
                 guard untaken == 0 else { return }
                 guard splices < Self.splicesPerTurn else { return readLater() }
                 splices += 1
@@ -154,6 +154,7 @@ final class StreamPump {
         }
     }
 
+    /// Whether nothing here needs to see the bytes any more.
     private var takesSplices: Bool { call != nil && !hasFailed && farewell.isOver }
 
     /// Returns whether there were bytes; those that `peer` has no room for go over the call.

@@ -38,8 +38,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         case awaited
         /// Can go to over.
         case begun
-        /// The connection carries another protocol; can go to over.
-        case upgraded(isWebSocket: Bool)
+        /// The connection carries another protocol, which may be WebSocket; can go to over.
+        case upgraded(WebSocketFarewell?)
         case over
     }
 
@@ -194,9 +194,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             requestContent()
         case (.end(let trailers), _): endBody(with: trailers)
         case (.taken(let count), _): consume(download.taken(count))
-        case (.overdue, .upgraded(let isWebSocket)):
-            client?.perform(isWebSocket ? .end(trailers: HeaderFields()) : .fail)
-            finish()
+        case (.overdue, .upgraded(let farewell)): endUpgrade(with: farewell)
         case (.overdue, _):
             record.isClientsFault = body == .flowing && wanted > 0
             fail(.overdue)
@@ -291,13 +289,17 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             client?.perform(.begin(response, length: head.length))
             return
         }
-        reply = .upgraded(isWebSocket: head.fields.upgradesToWebSocket)
+        reply = .upgraded(head.fields.upgradesToWebSocket ? WebSocketFarewell() : nil)
         body = .flowing
         client?.perform(.upgrade(response, idle: Self.idleUpgrade))
         requestContent()
     }
 
     private func write(_ content: ArraySlice<UInt8>) {
+        if case .upgraded(var farewell?) = reply {
+            _ = farewell.place(inServers: content)
+            reply = .upgraded(farewell)
+        }
         record.bytesOut += content.count
         client?.perform(.write(content))
     }
@@ -341,6 +343,15 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         // The instance is free, while the client may need the spool for long.
         if download.spools(end: trailers) { return failover?.end() ?? () }
         client?.perform(.end(trailers: trailers))
+        finish()
+    }
+
+    /// Ends another protocol's connection that has been idle, or whose listener closes.
+    private func endUpgrade(with farewell: WebSocketFarewell?) {
+        var farewell: WebSocketFarewell? = farewell
+        farewell?.isWanted = true
+        if farewell?.place(inServers: []) != nil { write(WebSocketFarewell.frame[...]) }
+        client?.perform(farewell == nil ? .fail : .end(trailers: HeaderFields()))
         finish()
     }
 

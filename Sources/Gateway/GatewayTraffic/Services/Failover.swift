@@ -38,8 +38,10 @@ struct Failover: Sendable {
         history = AttemptHistory(method, target: request.target)
     }
 
-    func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
-        if let attempt { traffic.watch(attempt, interrupt) }
+    mutating func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
+        guard var watched = attempt else { return }
+        traffic.watch(&watched, interrupt)
+        attempt = watched
     }
 
     mutating func keep(_ content: [UInt8]) {

@@ -24,6 +24,8 @@ package final class ServiceTraffic: Sendable {
         let service: ServiceName
         let instance: InstanceKey
         let start: Instant
+        /// Its place among the attempts that wait, once it is watched.
+        fileprivate var slot: Int?
 
         var member: String { instance.member }
     }
@@ -40,8 +42,10 @@ package final class ServiceTraffic: Sendable {
 
     private struct State: Sendable {
         var loads: [ServiceName: Load] = [:]
-        /// The attempts without a response, by number.
-        var waiting: [UInt64: (attempt: Attempt, interrupt: Interruption)] = [:]
+        /// The attempts without a response.
+        var waiting: Slots<(attempt: Attempt, interrupt: Interruption)> = Slots()
+        /// Whether `lookForStalls` is due.
+        var isWatching: Bool = false
         var lastAttempt: UInt64 = 0
         /// Members whose ping is under way.
         var pinged: Set<String> = []
@@ -49,16 +53,14 @@ package final class ServiceTraffic: Sendable {
 
     private let access: NodeAccess
     private let counts: ProxyCounts
-    private let monitor: RequestMonitor
     private let state = Mutex(State())
     private let alarm = Alarm()
     /// The services whose forwarded connections are sticky by their client's address.
     let stickyForwards: Mutex<Set<ServiceName>> = Mutex([])
 
-    package init(access: NodeAccess, counts: ProxyCounts, monitor: RequestMonitor) {
+    package init(access: NodeAccess, counts: ProxyCounts) {
         self.access = access
         self.counts = counts
-        self.monitor = monitor
     }
 
     // MARK: Requests
@@ -125,9 +127,12 @@ package final class ServiceTraffic: Sendable {
     }
 
     /// Watches the member until the attempt has a response or has ended.
-    func watch(_ attempt: Attempt, _ interrupt: @escaping Interruption) {
-        state.withLock { $0.waiting[attempt.number] = (attempt, interrupt) }
-        alarm.set(to: attempt.start + Self.watchInterval) { [weak self] in self?.lookForStalls() }
+    func watch(_ attempt: inout Attempt, _ interrupt: @escaping Interruption) {
+        let isWatching: Bool = state.withLock { state in
+            attempt.slot = state.waiting.insert((attempt, interrupt))
+            return exchange(&state.isWatching, with: true)
+        }
+        if !isWatching { lookForStalls(after: attempt.start) }
     }
 
     /// Notes the head of a response.
@@ -149,7 +154,9 @@ package final class ServiceTraffic: Sendable {
 
     private func change(_ attempt: Attempt, _ body: (inout Load) -> Void) {
         state.withLock { state in
-            state.waiting[attempt.number] = nil
+            if let slot = attempt.slot, state.waiting[slot]?.attempt.number == attempt.number {
+                state.waiting.remove(at: slot)
+            }
             guard let index = state.loads.index(forKey: attempt.service) else { return }
             body(&state.loads.values[index])
         }
@@ -157,15 +164,20 @@ package final class ServiceTraffic: Sendable {
 
     // MARK: Instances that hang
 
+    private func lookForStalls(after now: Instant) {
+        alarm.set(to: now + Self.watchInterval) { [weak self] in self?.lookForStalls() }
+    }
+
     private func lookForStalls() {
         let now = MonotonicClock.now
         let waiting = state.withLock { state in
             for name in Array(state.loads.keys) { state.loads[name]?.balancer.forgetIdle(at: now) }
             state.loads = state.loads.filter { !$0.value.balancer.isEmpty }
-            return Array(state.waiting.values)
+            state.isWatching = state.waiting.count > 0
+            return state.waiting.all
         }
         guard !waiting.isEmpty else { return }
-        alarm.set(to: now + Self.watchInterval) { [weak self] in self?.lookForStalls() }
+        lookForStalls(after: now)
         let stalled = waiting.filter { now - $0.attempt.start >= Self.watchInterval }
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         var occupied: [ServiceName: Set<InstanceKey>] = [:]
@@ -203,7 +215,7 @@ package final class ServiceTraffic: Sendable {
             for name in Array(state.loads.keys) {
                 state.loads[name]?.balancer.fellSilent(member, at: now)
             }
-            return state.waiting.values.filter { $0.attempt.member == member }
+            return state.waiting.all.filter { $0.attempt.member == member }
         }
         for (attempt, interrupt) in requests { interrupt(attempt.number, .uncertain, isCertain) }
     }

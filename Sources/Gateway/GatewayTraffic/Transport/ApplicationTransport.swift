@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import HTTP1
 import HTTPClient
 import Memberlist
@@ -27,6 +28,9 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         case passed
     }
 
+    /// How long a drain waits for the end of the frame that a WebSocket is in.
+    private static let frameTime: Duration = .seconds(1)
+
     private let loop: EventLoop
     private let head: RelayedRequest
     /// `nil` after the last event.
@@ -46,6 +50,8 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     private var endsWithClose: Bool = false
     /// `nil` unless the response is a stream that a drain may end.
     private var ending: StreamEnding?
+    /// `nil` unless the response is a WebSocket.
+    private var farewell: WebSocketFarewell?
 
     /// Admits the request of `caller`, which may be this node, and sends it.
     init(
@@ -187,6 +193,9 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         }
         place?.becomeEndless()
         ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
+        if status == .switchingProtocols, fields.upgradesToWebSocket {
+            farewell = WebSocketFarewell()
+        }
         if ending != nil { open?.becomeStream() }
     }
 
@@ -196,6 +205,11 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     }
 
     private func receive(_ content: [UInt8]) {
+        if let index = farewell?.place(inServers: content[...]) {
+            listener?.receive(.content(content[..<index] + WebSocketFarewell.frame))
+            return end(with: .end(trailers: HeaderFields()))
+        }
+        guard !content.isEmpty else { return }
         guard case .withheld(var withheld) = response else {
             listener?.receive(.content(content[...]))
             return
@@ -249,8 +263,21 @@ extension ApplicationTransport: ApplicationUser {
     func receive(_ notice: Application.Notice) {
         switch notice {
         case .drainBegan: break
+        case .streamsEnd where farewell?.isOver == false: sayFarewell()
         case .streamsEnd where ending == .orderly: end(with: .end(trailers: HeaderFields()))
         case .streamsEnd, .denied: end(with: .failed(.ended(.cancelled)))
+        }
+    }
+
+    /// Ends a WebSocket with a close frame, which must stand between two frames of the server.
+    private func sayFarewell() {
+        farewell?.isWanted = true
+        receive([UInt8]())
+        guard let address else { return }
+        loop.schedule(at: loop.now + Self.frameTime) {
+            (address.objectOnThisThread as? ApplicationTransport)?.end(
+                with: .end(trailers: HeaderFields())
+            )
         }
     }
 }

@@ -26,19 +26,19 @@ struct WebSocketFarewell {
     var isWanted: Bool = false
     private var position: Position = .start
 
-    /// Whether `place` will never return an index, so that nobody needs to wait for one.
+    /// Whether `place` will never return an index, so that there is no reason to wait for one.
     var isOver: Bool { position == .over }
 
     /// Follows the server's bytes; returns the index before which `frame` goes, once.
-    mutating func place(inServers bytes: [UInt8]) -> Int? {
-        var index: Int = 0
+    mutating func place(inServers bytes: ArraySlice<UInt8>) -> Int? {
+        var index: Int = bytes.startIndex
         while !isOver {
             if isWanted, position == .start {
                 position = .over
                 return index
             }
-            guard index < bytes.count else { break }
-            index += advance(over: bytes[index], of: bytes.count - index)
+            guard index < bytes.endIndex else { break }
+            index += advance(over: bytes[index], of: bytes.endIndex - index)
         }
         return nil
     }
