@@ -35,7 +35,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     /// The time from `b` to `a`; negative if `a` is earlier.
     package static func - (a: Self, b: Self) -> Duration {
         let (difference, overflow) = a.nanoseconds.subtractingReportingOverflow(b.nanoseconds)
-        guard overflow else { return .nanoseconds(difference) }
+        guard overflow else { return Duration(attoseconds: Int128(difference) &* 1_000_000_000) }
         return .nanoseconds(a < b ? Int64.min : Int64.max)
     }
 
@@ -47,12 +47,9 @@ package struct Instant: Hashable, Comparable, Sendable {
 extension Duration {
     /// The whole nanoseconds of this duration, saturating at about 292 years.
     package var nanoseconds: Int64 {
-        // Fast for durations of up to nine seconds, as almost all are.
-        if let attoseconds = Int64(exactly: attoseconds) { return attoseconds / 1_000_000_000 }
-        let (seconds, attoseconds) = components
-        let (scaled, overflow) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
-        guard !overflow else { return seconds < 0 ? .min : .max }
-        let (sum, carry) = scaled.addingReportingOverflow(attoseconds / 1_000_000_000)
-        return carry ? (seconds < 0 ? .min : .max) : sum
+        let (high, low) = (Int64(attoseconds >> 64), UInt64(truncatingIfNeeded: attoseconds))
+        // One division of the processor; `components` takes ten times as long.
+        guard (-500_000_000..<500_000_000).contains(high) else { return high < 0 ? .min : .max }
+        return Int64(1_000_000_000).dividingFullWidth((high, low)).quotient
     }
 }

@@ -36,7 +36,7 @@ struct GatewayListener: Sendable {
             case .passed(let number): .passed(number)
             }
         if isPlain { settings.identity = nil }
-        // The API keeps threads of its own, so that it answers however busy the visitors make these.
+        // The API keeps threads of its own, so that it answers while visitors keep these busy.
         if role != .api { settings.loops = core.node?.access.node.loops ?? [] }
         do {
             server = try Server.start(settings, router: routes, logger: core.logger)

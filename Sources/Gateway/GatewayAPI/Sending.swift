@@ -173,7 +173,7 @@ package struct ReceiptBody: APIBody {
         self.result = result
     }
 
-    /// Written by hand for speed: the node's thread writes it.
+    /// Written by hand for speed: a traffic thread writes it.
     package func write(to json: inout JSONWriter) {
         json.openObject()
         json.member("at", at)

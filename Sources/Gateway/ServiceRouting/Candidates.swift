@@ -7,10 +7,16 @@ package struct InstanceKey: Hashable, Sendable {
     package let member: String
     /// `nil` if the member chooses the instance.
     package let id: InstanceID?
+    /// The hash of both; each request looks its instance up in several tables.
+    private let digest: Int
 
     package init(_ member: String, _ id: InstanceID? = nil) {
-        (self.member, self.id) = (member, id)
+        self.member = member
+        self.id = id
+        digest = member.hashValue ^ id.hashValue
     }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
 }
 
 /// The instances of one service that may get requests, prepared for the draws of a `Balancer`.

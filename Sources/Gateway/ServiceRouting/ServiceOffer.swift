@@ -4,9 +4,11 @@
 package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let maximumBytes: Int = 63
     /// The service of `--upstream`, which is not announced; no text is read as this name.
-    package static let upstream: ServiceName = ServiceName(reserved: "--upstream")
+    package static let upstream: ServiceName = ServiceName(valid: "--upstream")
 
     package let text: String
+    /// The hash of `text`; each request looks its service up in several tables.
+    private let digest: Int
 
     /// Returns `nil` if the text is no DNS label; capitals become small letters, as in DNS.
     package init?(_ text: some StringProtocol) {
@@ -26,10 +28,15 @@ package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConverti
             last = byte
         }
         guard last != hyphen else { return nil }
-        self.text = hasCapitals ? text.lowercased() : String(text)
+        self.init(valid: hasCapitals ? text.lowercased() : String(text))
     }
 
-    private init(reserved text: String) { self.text = text }
+    private init(valid text: String) {
+        self.text = text
+        digest = text.hashValue
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
 
     package var description: String { text }
 

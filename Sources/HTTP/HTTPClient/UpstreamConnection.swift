@@ -29,6 +29,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     private var hasShutDown = false
     private var isClosed = false
     private var answer = KnockAnswer()
+    private var window: NarrowWindow?
 
     /// From this size on, content is read into the array that the listener gets.
     private static let leastPiece = 16 * 1024
@@ -44,6 +45,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         self.socket = socket
         self.upstream = upstream
         self.exchange = exchange
+        if exchange.purpose == .relay { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
         connectDeadline = upstream.loop.now + upstream.shared.settings.connectTime
         try upstream.loop.register(self.socket.number, for: .write, handler: self)
@@ -233,28 +235,26 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             )
         else { return false }
         machine.passed(move.count, at: now)
+        window?.received(move.count, on: socket)
         exchange.report(.passed(move.passed))
         if !move.rest.isEmpty { exchange.report(.body(move.rest)) }
         return true
     }
 
     /// Reads content into the array that the listener gets; returns whether more may be there.
-    private func readContent() throws -> Bool {
+    private func readContent() throws(Errno) -> Bool {
         let most: Int = min(machine.contentAhead, upstream.shared.settings.largestPiece)
-        var transfer = TransferResult.wouldBlock
-        let content = try [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
-            transfer = try socket.read(into: UnsafeMutableRawBufferPointer(buffer))
-            if case .bytes(let read) = transfer { count = read }
+        let content: [UInt8]? = try Array(upTo: most) { (room) throws(Errno) in
+            try socket.read(into: room)
         }
-        switch transfer {
-        case .wouldBlock: break
-        case .bytes(0): machine.receiveEnd()
-        case .bytes(let count):
-            machine.passed(count, at: now)
-            // A small piece is copied, so that it does not hold the memory of a large one.
-            let isLarge = count >= most / 2
-            exchange?.report(.body(isLarge ? content : content.withUnsafeBytes { [UInt8]($0) }))
+        guard let content else { return false }
+        guard !content.isEmpty else {
+            machine.receiveEnd()
+            return false
         }
+        machine.passed(content.count, at: now)
+        window?.received(content.count, on: socket)
+        exchange?.report(.body(content))
         return content.count == most && exchange != nil
     }
 
@@ -316,9 +316,12 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         case .head(let head):
             login.note(head, to: exchange.request)
             exchange.report(.head(head.status, head.fields, length: head.length))
-        case .body(let content): exchange.report(.body(content))
+        case .body(let content):
+            window?.received(content.count, on: socket)
+            exchange.report(.body(content))
         case .end(let trailers):
             hasServed = true
+            window?.endResponse(on: socket)
             self.exchange = nil
             if machine.isIdle, exchange.purpose == .relay, login != .over {
                 upstream.release(self)

@@ -159,7 +159,8 @@ final class UpstreamPool {
         shared.count { $0.connects += 1 }
         let socket = try StreamSocket.connecting(
             to: address,
-            isHidden: exchange.purpose == .hiddenKnock
+            isHidden: exchange.purpose == .hiddenKnock,
+            isNarrow: exchange.purpose == .relay
         )
         let connection = try UpstreamConnection(socket, for: exchange, upstream: self)
         connections[ObjectIdentifier(connection)] = connection

@@ -11,6 +11,9 @@ package struct StreamSocket: ~Copyable, Sendable {
     package var peer: SocketAddress
     private let descriptor: Descriptor
 
+    /// Bytes that `limitUnsent` leaves to the system, about; fewer would slow a download down.
+    private static let unsentBytes: Int32 = 64 << 10
+
     init(adopting descriptor: consuming Descriptor, peer: SocketAddress) {
         self.descriptor = descriptor
         self.peer = peer
@@ -24,12 +27,16 @@ package struct StreamSocket: ~Copyable, Sendable {
     /// `sendsAtOnce` sets `TCP_NODELAY`. `isHidden` holds back the last step of TCP's handshake
     /// for 200 ms, and has the close reset. A socket that is closed at once then never reaches the
     /// server's `accept`.
+    ///
+    /// `isNarrow` prepares a connection on loopback for a `NarrowWindow`.
     package static func connecting(
         to address: SocketAddress,
         sendsAtOnce: Bool = true,
-        isHidden: Bool = false
+        isHidden: Bool = false,
+        isNarrow: Bool = false
     ) throws(Errno) -> StreamSocket {
         let descriptor = try Descriptor.socket(address.family, SOCK_STREAM)
+        if isNarrow { NarrowWindow.prepare(descriptor, for: address) }
         if isHidden { try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_DEFER_ACCEPT, to: 1) }
         do throws(Errno) {
             try descriptor.connect(address)
@@ -49,6 +56,17 @@ package struct StreamSocket: ~Copyable, Sendable {
     package borrowing func setNoDelay() {
         // Fails only for sockets other than TCP, which do not delay.
         try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_NODELAY, to: 1)
+    }
+
+    /// Has the system take only a few bytes that it cannot send yet (`TCP_NOTSENT_LOWAT`).
+    ///
+    /// Those on their way are not limited, so a distant peer gets its bytes as fast as before.
+    package borrowing func limitUnsent() {
+        try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, to: Self.unsentBytes)
+    }
+
+    borrowing func setReceiveBuffer(to bytes: Int32) {
+        try? descriptor.setOption(SOL_SOCKET, SO_RCVBUF, to: bytes)
     }
 
     /// Has the close reset a TCP connection, so that the peer gets an error instead of an end.
@@ -319,5 +337,23 @@ extension ListeningSocket {
             }
             return "@" + String(decoding: name.dropFirst(), as: UTF8.self)
         }
+    }
+}
+
+extension [UInt8] {
+    /// Has `read` fill a new array, which spares a copy; `nil` if it would block, empty at the end.
+    package init?(
+        upTo most: Int,
+        readBy read: (UnsafeMutableRawBufferPointer) throws(Errno) -> TransferResult
+    ) throws(Errno) {
+        var outcome: Result<TransferResult, Errno> = .success(.wouldBlock)
+        let content = [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
+            let room = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: most)
+            outcome = Result { () throws(Errno) in try read(room) }
+            if case .success(.bytes(let filled)) = outcome { count = filled }
+        }
+        guard case .bytes = try outcome.get() else { return nil }
+        // A small piece is copied, so that it does not hold the memory of a large one.
+        self = content.count >= most / 2 ? content : content.withUnsafeBytes { [UInt8]($0) }
     }
 }

@@ -105,7 +105,9 @@ import Testing
         for value in [[0x4D, 0xFC], Array("b\u{600}".utf8), Array("e\u{301}".utf8)] as [[UInt8]] {
             var fields = HeaderFields()
             let said = Array("a=".utf8) + value + Array("; Domain=example.com".utf8)
-            fields.append(nameBytes: "Set-Cookie".utf8, valueBytes: said)
+            Array("Set-Cookie".utf8).withUnsafeBufferPointer { name in
+                said.withUnsafeBufferPointer { fields.append(nameBytes: name, valueBytes: $0) }
+            }
             Self.address.translate(&fields, of: "/")
             let heard = Array("a=".utf8) + value + Array("; Path=/proxy/n%201/".utf8)
             #expect(fields.range(of: "set-cookie").map { Array(fields.storage[$0]) } == heard)

@@ -91,6 +91,15 @@ import Testing
         withExtendedLifetime(spool) { #expect(disk.fileBytes == 0) }
     }
 
+    @Test func `downloads share one rate, and save up no more than a second of it`() throws {
+        let (disk, start) = (try disk(blocks: 8), Instant.origin + .seconds(100))
+        #expect(disk.pace(download: 32 << 20, at: start) < start)
+        #expect(disk.pace(download: 32 << 20, at: start) == start)
+        #expect(disk.pace(download: 128 << 20, at: start) == start + .seconds(2))
+        let later = start + .seconds(3_600)
+        #expect(disk.pace(download: 128 << 20, at: later) == later + .seconds(1))
+    }
+
     @Test func `at its share a writer keeps the reader's pace, and an end frees the disk`()
         async throws
     {

@@ -179,9 +179,10 @@ import Wire
             }
             try await Self.expect(round * 500..<(round + 1) * 500, outcomes, messages)
         }
-        let counters = try #require(await first.report()).counters
-        let closed = counters.filter { $0.name.hasSuffix("key-changed") }
-        #expect(closed.reduce(0) { $0 + $1.value } > 0)
+        // The old connection may still be closing.
+        try await eventually("a close for the key") { () async in
+            await first.report()?.counters.contains { $0.name.hasSuffix("key-changed") } == true
+        }
         await first.shutdown()
         await second.shutdown()
     }

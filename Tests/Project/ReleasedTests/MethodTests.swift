@@ -233,6 +233,27 @@ import Testing
         #expect(reply.suffix(15) == Array(repeating: 0, count: 9) + Array(repeating: 255, count: 6))
     }
 
+    @Test(arguments: [
+        (
+            RelayRefusal.Cause.member, "It does not allow this member to reach it",
+            "(--service-allow)."
+        ),
+        (.method, "It does not allow the method PUT", "(--proxy-methods)."),
+        (.path, "It does not allow that path", "(--proxy-path)."),
+    ])
+    func `the cause of a refusal travels in the words that 0.4.0 writes and reads`(
+        cause: RelayRefusal.Cause,
+        clause: String,
+        ending: String
+    ) throws {
+        let sentence = clause + " " + ending
+        let frame = [5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 2] + Array(sentence.utf8)
+        #expect(RelayWriter.refusal(RelayRefusal(forbidding: cause, clause)) == frame)
+        var reader = RelayReader(.response(isToHead: false))
+        reader.receive(frame)
+        #expect(try reader.next() == .refusal(RelayRefusal(.notAllowed, sentence, cause: cause)))
+    }
+
     @Test func `a refusal after a response has a released code, and 0.4.0's is understood`() throws
     {
         let own = RelayRefusal(.broken, "No.", cause: .responseBegun)

@@ -216,7 +216,7 @@ final class NodeFeatures: Sendable {
         return methods
     }
 
-    /// Answers what another member of a Serf cluster asks for, on the node's thread.
+    /// Answers what another member of a Serf cluster asks for, on the gossip thread.
     func answer(_ output: SerfOutput) {
         switch output {
         case .query(let query): eventsAndQueries.responder.take(query)

@@ -67,7 +67,7 @@ final class HistoryStore: Sendable {
         return past
     }
 
-    /// Writes in a moment what `content` returns then; the node's thread may call this.
+    /// Writes in a moment what `content` returns then; the gossip thread may call this.
     func changed(after pause: Duration = pause, _ content: @escaping @Sendable () -> Content?) {
         guard !isPlanned.exchange(true, ordering: .relaxed) else { return }
         journal.after(pause) { [self] in

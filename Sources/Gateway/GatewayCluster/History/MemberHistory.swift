@@ -16,7 +16,7 @@ import Wire
 
 /// Keeps the members that died or left, and what has happened to members.
 ///
-/// The node's thread writes and the HTTP threads read. The history is made before the node, so that
+/// The gossip thread writes and the HTTP threads read. The history is made before the node, so that
 /// it misses no event.
 package final class MemberHistory: Sendable {
     private struct State: Sendable {
@@ -95,9 +95,9 @@ package final class MemberHistory: Sendable {
         keep(retention)
     }
 
-    // MARK: The node's thread
+    // MARK: The gossip thread
 
-    /// Notes an event of the node, on the node's thread.
+    /// Notes an event of the node, on the gossip thread.
     package func hear(_ news: NodeEvent) {
         switch news {
         case .changed(let event, let isSelf):
@@ -114,7 +114,7 @@ package final class MemberHistory: Sendable {
         }
     }
 
-    /// Adds an entry that changes no member; call this on the node's thread.
+    /// Adds an entry that changes no member; call this on the gossip thread.
     package func append(
         _ type: HistoryType,
         of name: String,
@@ -150,7 +150,7 @@ package final class MemberHistory: Sendable {
 
     /// Lists the members from before the restart as dead if the node has not heard of them.
     ///
-    /// Call this on the node's thread.
+    /// Call this on the gossip thread.
     func declareUnheardMembersDead() -> [Member] {
         let now = clock().wall
         let dead = state.withLock { state in

@@ -23,7 +23,7 @@ package final class ClusterKeys: Sendable {
         editor = KeyringEditor(access: access, save: save)
     }
 
-    /// Carries out what a query of Serf asks for, and answers it; call this on the node's thread.
+    /// Carries out what a query of Serf asks for, and answers it; call this on the gossip thread.
     package func take(_ operation: KeyOperation, _ key: [UInt8], for query: QueryKey) {
         editor.perform(operation, key) { [node = access.node] response in
             Task {

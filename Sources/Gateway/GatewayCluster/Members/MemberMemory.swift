@@ -34,7 +34,7 @@ package final class MemberMemory: Sendable {
         try await journal.perform(.members(limit: limit)).map { ($0.name, $0.address) }
     }
 
-    /// Notes the change of a member; the node's thread calls this.
+    /// Notes the change of a member; the gossip thread calls this.
     package func hear(_ news: NodeEvent) {
         switch news {
         case .changed(.joined(let member), isSelf: false),

@@ -6,6 +6,7 @@ package import HTTPServer
 package import Memberlist
 import Reactor
 import Synchronization
+import Wire
 
 /// The one list of members that the gateway knows, which `GET /members` shows.
 ///
@@ -139,8 +140,7 @@ package final class Roster: Sendable {
 
     /// Whether this is the node's own name; `==` would also take a name that only looks like it.
     package func isLocal(_ name: String) -> Bool {
-        let own: String = localName
-        return name == own && name.utf8.elementsEqual(own.utf8)
+        MemberName(name) == MemberName(localName)
     }
 
     /// This node as the other members see it.
@@ -187,7 +187,7 @@ package final class Roster: Sendable {
         readiness.hasJoined || readiness.isFirst || !readiness.wantsToJoin && search != .joinOnce
     }
 
-    /// Begins to wait for the expected members; both hooks run on the node's thread.
+    /// Begins to wait for the expected members; both hooks run on the gossip thread.
     ///
     /// - `whenDead`: gets each member from before a restart that has not been heard of in time.
     /// - `whenComplete`: runs if the list has become complete because that time is over.
@@ -199,7 +199,7 @@ package final class Roster: Sendable {
         setTimeout()
     }
 
-    /// Follows a new snapshot or readiness, on the node's thread.
+    /// Follows a new snapshot or readiness, on the gossip thread.
     package func nodeHasPublished() {
         if history.hasFormerMembers { history.removeMembers(returnedIn: source.snapshot) }
         setTimeout()

@@ -52,7 +52,7 @@ package protocol ClusterNode: MemberSource {
     ) async -> Result<Value, SerfRefusal>?
     func ask(_ question: Question) async -> Result<AsyncStream<SerfReply>, SerfRefusal>?
 
-    // The callbacks below run on the node's thread, and must not block.
+    // The callbacks below run on the node's threads, and must not block.
 
     /// Takes a callback, because a task for each message would slow `POST /send` down.
     func send(

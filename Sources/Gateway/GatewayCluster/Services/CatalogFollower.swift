@@ -3,7 +3,7 @@
 import Memberlist
 import ServiceRouting
 
-/// Reads changed tags and records in a task, so that the node's thread does not have to.
+/// Reads changed tags and records in a task, so that the gossip thread does not have to.
 package struct CatalogFollower: Sendable {
     /// The least time between two rounds, each of which looks at every member.
     private static let pause: Duration = .milliseconds(5)

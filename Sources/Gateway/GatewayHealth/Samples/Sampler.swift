@@ -12,7 +12,7 @@ import Synchronization
 
 /// Keeps a sample of the node's activity every 10 s, for 6 hours.
 ///
-/// The node's thread adds samples while it is awake anyway, so that they cost an idle node next to
+/// The gossip thread adds samples while it is awake anyway, so that they cost an idle node next to
 /// nothing.
 package final class Sampler: Sendable {
     /// 6 hours.
@@ -81,7 +81,7 @@ package final class Sampler: Sendable {
         state = Mutex(State(totals: Totals(cpuSeconds: ProcessFigures.cpuTime)))
     }
 
-    /// Adds a sample, on the node's thread.
+    /// Adds a sample, on the gossip thread.
     package func add(_ activity: NodeActivity) {
         let snapshot = members()
         let present = Totals(

@@ -44,7 +44,7 @@ package final class EventReceiver: Sendable {
         }
     }
 
-    /// Takes what a Serf cluster brings, on the node's thread; calls `show` if it concerns readers.
+    /// Takes what a Serf cluster brings, on the gossip thread; calls `show` if it concerns readers.
     func receive(_ output: SerfOutput, _ show: @escaping Show) {
         switch output {
         case .event(let event):

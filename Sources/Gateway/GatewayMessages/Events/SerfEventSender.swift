@@ -11,7 +11,7 @@ import Synchronization
 final class SerfEventSender: Sendable {
     /// The longest wait for gossip to catch up.
     static let longestWait = Duration.seconds(8)
-    /// Requests that may wait at once; each asks the node's thread again and again.
+    /// Requests that may wait at once; each asks the gossip thread again and again.
     private static let waitingLimit = 64
     private static let pause = Duration.milliseconds(50)
 

@@ -46,7 +46,7 @@ extension Feed {
         return []
     }
 
-    /// Adds the events of a Serf cluster, on the node's thread.
+    /// Adds the events of a Serf cluster, on the gossip thread.
     func hear(serf output: SerfOutput) {
         userEvents.receive(output) { [self] in show($0, from: nil) }
     }

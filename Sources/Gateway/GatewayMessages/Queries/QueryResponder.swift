@@ -24,7 +24,7 @@ package struct QueryResponder: Sendable {
         )
     }
 
-    /// Takes a query of a Serf cluster; call this on the node's thread.
+    /// Takes a query of a Serf cluster; call this on the gossip thread.
     package func take(_ query: GossipQuery) {
         guard broker.isServed(query.name.text) else { return }
         let timeout = min(.nanoseconds(max(0, query.timeout)), SerfQuery.longestTimeout)

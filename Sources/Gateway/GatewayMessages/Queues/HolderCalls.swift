@@ -91,7 +91,7 @@ final class HolderCalls: Sendable {
     // MARK: Giving up
 
     func membersChanged() {
-        // The caller is the node's thread, which must not wait for a list of all members.
+        // The caller is a traffic thread, which must not wait for a list of all members.
         if !pending.withLock(\.isEmpty) { Task { giveUp() } }
     }
 

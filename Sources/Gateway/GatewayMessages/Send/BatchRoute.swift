@@ -9,7 +9,7 @@ import Memberlist
 
 /// `POST /send/batch` sends a message for each line of its body: all lines, or none.
 ///
-/// A batch is one job for the node's thread, or one commit of the journal. Its messages have no
+/// A batch is one job for a traffic thread, or one commit of the journal. Its messages have no
 /// entries in the `DeliveryTracker`.
 package struct BatchRoute: Sendable {
     let access: NodeAccess

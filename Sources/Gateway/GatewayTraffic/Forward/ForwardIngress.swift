@@ -91,9 +91,8 @@ final class ForwardIngress: ForwardEnd {
                 ?? (loop.now < forwarder.start + Self.searchTime)
     }
 
-    private func call(_ chosen: ServiceTraffic.Attempt) {
-        var attempt: ServiceTraffic.Attempt = chosen
-        traffic.watch(&attempt) { [handle] number, _, isCertain in
+    private func call(_ attempt: ServiceTraffic.Attempt) {
+        traffic.watch(attempt) { [handle] number, _, isCertain in
             handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
         }
         record.attempts += 1
@@ -104,7 +103,7 @@ final class ForwardIngress: ForwardEnd {
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )
         timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
-            interrupt(chosen.number, isCertain: true)
+            interrupt(attempt.number, isCertain: true)
         }
     }
 

@@ -65,13 +65,12 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     /// `wanted` are the bytes that the client may send unasked.
     init(
-        _ order: RequestRelay.Order,
-        _ record: RequestRecord,
+        _ order: consuming RequestRelay.Order,
+        _ record: consuming RequestRecord,
         wanted: Int = 0,
         of relay: RequestRelay
     ) {
         self.relay = relay
-        self.order = order
         self.record = record
         self.wanted = wanted
         body =
@@ -82,6 +81,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             } else {
                 order.head.expectsContinue ? .awaitingContinue : .flowing
             }
+        self.order = order
     }
 
     // MARK: Attempts

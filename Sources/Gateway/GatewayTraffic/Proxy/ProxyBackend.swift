@@ -95,12 +95,12 @@ package final class ProxyBackend: Sendable {
     /// Returns the request for the application, or throws why `caller` may not make it.
     func admit(_ head: RelayedRequest, from caller: String) throws(RelayRefusal) -> Admitted {
         guard let upstream else {
-            throw refuse(
+            throw counted(
                 RelayRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
         guard settings.methods.isEmpty || settings.methods.contains(head.method.name) else {
-            throw refuse(
+            throw counted(
                 RelayRefusal(
                     forbidding: .method,
                     "It does not allow the method \(head.method.name)"
@@ -108,7 +108,7 @@ package final class ProxyBackend: Sendable {
             )
         }
         guard let target = allowed(head.target) else {
-            throw refuse(RelayRefusal(forbidding: .path, "It does not allow that path"))
+            throw counted(RelayRefusal(forbidding: .path, "It does not allow that path"))
         }
         // Only a public listener relays `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
@@ -153,7 +153,7 @@ package final class ProxyBackend: Sendable {
         return Admitted(request: request, upstream: upstream, address: address)
     }
 
-    private func refuse(_ refusal: RelayRefusal) -> RelayRefusal {
+    private func counted(_ refusal: RelayRefusal) -> RelayRefusal {
         counts.refused.increment()
         return refusal
     }

@@ -67,7 +67,7 @@ package struct ProxyHead: Sendable {
             }
         return RelayedRequest(
             request.method,
-            request.rawQuery.map { "\(path)?\($0)" } ?? path,
+            request.rawQuery.map { path + "?" + $0 } ?? path,
             fields: fields,
             length: length,
             expectsContinue: request.expectsContinue,

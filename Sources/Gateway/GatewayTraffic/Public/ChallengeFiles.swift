@@ -20,7 +20,7 @@ final class ChallengeFiles: Sendable {
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {
-        guard path.utf8.starts(with: folder.utf8) else { return false }
+        guard path.hasPrefix(folder) else { return false }
         let token: Substring.UTF8View = path[...].utf8.dropFirst(folder.utf8.count)
         return (1...255).contains(token.count)
             && token.allSatisfy { byte in

@@ -7,7 +7,7 @@ import ServiceRouting
 import Synchronization
 
 /// The way of one request through the instances of a service; `ProxiedRequest` keeps it.
-struct Failover: Sendable {
+final class Failover {
     /// The header with which a client keeps its requests at one instance.
     static let keyField: String = "Pingd-Key"
 
@@ -38,26 +38,24 @@ struct Failover: Sendable {
         history = AttemptHistory(method, target: request.target)
     }
 
-    mutating func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
-        guard var watched = attempt else { return }
-        traffic.watch(&watched, interrupt)
-        attempt = watched
+    func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
+        if let attempt { traffic.watch(attempt, interrupt) }
     }
 
-    mutating func keep(_ content: [UInt8]) {
+    func keep(_ content: [UInt8]) {
         if body?.add(content) == false { body = nil }
     }
 
-    mutating func keep(trailers: HeaderFields) { body?.trailers = trailers }
+    func keep(trailers: HeaderFields) { body?.trailers = trailers }
 
     /// Notes the head of the response, after which the request is never repeated.
-    mutating func responded(_ status: HTTPStatus) {
+    func responded(_ status: HTTPStatus) {
         body = nil
         if let attempt { traffic.responded(attempt, to: history.target, status: Int(status.code)) }
     }
 
     /// Moves the request to another instance; returns its member, or `nil` if the request stays.
-    mutating func move(after failure: AttemptFailure, _ problem: Problem) -> String? {
+    func move(after failure: AttemptFailure, _ problem: Problem) -> String? {
         guard let former = attempt, body != nil,
             let next = traffic.repeated(former, key: key, after: failure, &history)
         else { return nil }
@@ -68,7 +66,7 @@ struct Failover: Sendable {
     }
 
     /// Ends the present attempt, if that has not happened yet.
-    mutating func end(after failure: AttemptFailure? = nil) {
+    func end(after failure: AttemptFailure? = nil) {
         guard let attempt = attempt.take() else { return }
         traffic.end(attempt, hasFailed: failure != nil && failure != .final)
     }

@@ -19,15 +19,27 @@ package final class ServiceTraffic: Sendable {
     private static let pingTimeout: Duration = .milliseconds(1_250)
 
     /// One request at one instance.
-    struct Attempt: Sendable {
+    final class Attempt: Sendable {
         let number: UInt64
         let service: ServiceName
         let instance: InstanceKey
         let start: Instant
-        /// Its place among the attempts that wait, once it is watched.
-        fileprivate var slot: Int?
+        /// Its place among the attempts that wait; negative unless it is watched.
+        fileprivate let slot: Atomic<Int> = Atomic(-1)
 
         var member: String { instance.member }
+
+        fileprivate init(
+            number: UInt64,
+            service: ServiceName,
+            instance: InstanceKey,
+            start: Instant
+        ) {
+            self.number = number
+            self.service = service
+            self.instance = instance
+            self.start = start
+        }
     }
 
     /// Tells a request that its instance hangs; `isCertain` if gossip misses the member too.
@@ -127,9 +139,9 @@ package final class ServiceTraffic: Sendable {
     }
 
     /// Watches the member until the attempt has a response or has ended.
-    func watch(_ attempt: inout Attempt, _ interrupt: @escaping Interruption) {
+    func watch(_ attempt: Attempt, _ interrupt: @escaping Interruption) {
         let isWatching: Bool = state.withLock { state in
-            attempt.slot = state.waiting.insert((attempt, interrupt))
+            attempt.slot.store(state.waiting.insert((attempt, interrupt)), ordering: .relaxed)
             return exchange(&state.isWatching, with: true)
         }
         if !isWatching { lookForStalls(after: attempt.start) }
@@ -154,9 +166,8 @@ package final class ServiceTraffic: Sendable {
 
     private func change(_ attempt: Attempt, _ body: (inout Load) -> Void) {
         state.withLock { state in
-            if let slot = attempt.slot, state.waiting[slot]?.attempt.number == attempt.number {
-                state.waiting.remove(at: slot)
-            }
+            let slot: Int = attempt.slot.exchange(-1, ordering: .relaxed)
+            if slot >= 0 { state.waiting.remove(at: slot) }
             guard let index = state.loads.index(forKey: attempt.service) else { return }
             body(&state.loads.values[index])
         }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
+import Determinism
 import HTTP1
+import Reactor
 import Synchronization
 
 /// Passes one body from its writer to its reader, and keeps on disk what the reader is behind.
@@ -34,12 +36,13 @@ final class Spool: Sendable {
 
     private let disk: SpoolDisk
     private let maximumLag: Duration?
+    private var isDownload: Bool { maximumLag != nil }
     private let listener: @Sendable (Event) -> Void
     private let state: Mutex<State> = Mutex(State())
 
     /// `listener` runs on the disk's thread, never within a call of this object.
     ///
-    /// While the disk is more than `maximumLag` behind, this spool stores nothing.
+    /// A download has `maximumLag`: while the disk is further behind, the spool stores nothing.
     init(
         on disk: SpoolDisk,
         maximumLag: Duration? = nil,
@@ -69,14 +72,24 @@ final class Spool: Sendable {
         let deadline: ContinuousClock.Instant? = maximumLag.map { .now + $0 }
         disk.perform { [self] in
             let share: Int = deadline.map { $0 <= .now } == true ? 0 : disk.share
-            let events: [Event] = state.withLock { state in
-                guard !state.isOver else { return [] }
+            let (events, growth): ([Event], Int) = state.withLock { state in
+                guard !state.isOver else { return ([], 0) }
+                let blocks: Int = state.blocks.count
                 body(&state)
                 // In this order, a spool on a full disk gets the blocks that it has just freed.
-                return deliver(&state) + store(&state, upTo: share)
+                return (deliver(&state) + store(&state, upTo: share), state.blocks.count - blocks)
             }
-            for event in events { listener(event) }
+            for event in events { report(event, afterGrowthBy: growth) }
         }
+    }
+
+    /// Delays the room for a download that has grown on the disk, until its turn.
+    private func report(_ event: Event, afterGrowthBy blocks: Int) {
+        guard case .room = event, blocks > 0, isDownload else { return listener(event) }
+        let now: Instant = MonotonicClock.now
+        let turn: Instant = disk.pace(download: blocks * SpoolDisk.blockBytes, at: now)
+        guard turn > now else { return listener(event) }
+        disk.perform(after: turn - now) { [listener] in listener(event) }
     }
 
     private func deliver(_ state: inout State) -> [Event] {

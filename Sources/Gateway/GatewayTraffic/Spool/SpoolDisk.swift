@@ -30,6 +30,10 @@ final class SpoolDisk: Sendable {
     /// Not /tmp, which many systems keep in memory.
     static var standardFolder: String { getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp" }
 
+    /// Bytes in a second by which all downloads together get ahead of their visitors.
+    private static let downloadRate: Int = 64 << 20
+
+    private let downloadsDue: Mutex<Instant> = Mutex(.origin)
     private let folder: String
     private let logger: Logger
     private let limit: Atomic<Int> = Atomic(0)
@@ -61,6 +65,18 @@ final class SpoolDisk: Sendable {
 
     func perform(after delay: Duration, _ job: @escaping @Sendable () -> Void) {
         thread.running?.post { _ = $0.schedule(at: $0.now + delay, job) }
+    }
+
+    /// Returns when the writer of a download may go on, after this many bytes that were stored.
+    ///
+    /// All downloads share `downloadRate`. So visitors who never read cost little, however many.
+    func pace(download bytes: Int, at now: Instant) -> Instant {
+        downloadsDue.withLock { due in
+            due =
+                max(due, now - .seconds(1))
+                + .nanoseconds(bytes * 1_000_000_000 / Self.downloadRate)
+            return due
+        }
     }
 
     /// Stores `blockBytes`, and returns the number of the block; `nil` if there is no room.

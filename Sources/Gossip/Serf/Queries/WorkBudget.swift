@@ -4,7 +4,7 @@ import Determinism
 
 /// The work that filters may still cause; a unit takes a few nanoseconds.
 ///
-/// Filters come from the network and run on the node's thread. Their size says little about their
+/// Filters come from the network and run on the gossip thread. Their size says little about their
 /// cost, so the code that compiles and applies them counts its steps here.
 struct WorkBudget: Equatable, Sendable {
     private(set) var remaining: Int

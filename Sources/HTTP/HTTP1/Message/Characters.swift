@@ -48,8 +48,6 @@ package enum ASCII {
     static let tokens = CharacterTable(low: 0x03FF_6CFA_0000_0000, high: 0x57FF_FFFF_C7FF_FFFE)
     static let path = CharacterTable(low: 0x2FFF_FFF2_0000_0000, high: 0x47FF_FFFE_87FF_FFFF)
     static let query = CharacterTable(low: 0xAFFF_FFF2_0000_0000, high: 0x7FFF_FFFF_EFFF_FFFF)
-    /// Letters, digits and the hyphen.
-    static let plainName = CharacterTable(low: 0x03FF_2000_0000_0000, high: 0x07FF_FFFE_07FF_FFFE)
     /// The characters of a host name.
     static let hostName = CharacterTable(low: 0x03FF_6000_0000_0000, high: 0x47FF_FFFE_87FF_FFFE)
     /// The characters of an IPv6 address.
@@ -93,6 +91,7 @@ extension Span<UInt8> {
     }
 
     /// Removes spaces and tabs from the ends of `range` (OWS, RFC 9110 §5.6.3).
+    @inline(__always)
     func trimmed(_ range: Range<Int>) -> Range<Int> {
         var (start, end) = (range.lowerBound, range.upperBound)
         while start < end, self[start] == ASCII.space || self[start] == ASCII.tab { start += 1 }
@@ -130,13 +129,6 @@ extension Span<UInt8> {
         return index
     }
 
-    /// Whether the bytes in `range` may be a method, or the name of a field.
-    func isToken(_ range: Range<Int>) -> Bool {
-        let name: Span<UInt8> = extracting(range)
-        for index in name.indices where !ASCII.isToken(name[index]) { return false }
-        return !name.isEmpty
-    }
-
     /// Whether the bytes in `range` may be the value of a field.
     func isFieldValue(_ range: Range<Int>) -> Bool {
         var index: Int = firstControl(from: range.lowerBound, to: range.upperBound)
@@ -171,6 +163,7 @@ struct LineScanner: Equatable, Sendable {
     }
 
     /// The next line of `bytes`, which must begin with the same byte at each call.
+    @inline(__always)
     mutating func next(in bytes: borrowing Span<UInt8>, limit: Int) -> Found {
         let stop = min(bytes.count, lineStart + limit + 1)
         var index = scanned

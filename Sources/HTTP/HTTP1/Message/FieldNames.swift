@@ -6,11 +6,11 @@
 package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
     private let names: [StaticString]
     /// For the five low bits of each first byte, one bit for each length that a name may have.
-    private let lengths: [UInt64]
+    private let lengths: InlineArray<32, UInt64>
 
     private init(_ names: [StaticString]) {
         self.names = names
-        var lengths: [UInt64] = Array(repeating: 0, count: 32)
+        var lengths = InlineArray<32, UInt64>(repeating: 0)
         for name in names {
             let count: Int = name.utf8CodeUnitCount
             let isPrefix: Bool = name.utf8Start[count - 1] == UInt8(ascii: "-")
@@ -25,18 +25,23 @@ package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
         FieldNames(first.names + second.names)
     }
 
-    /// The place in the list of the name in `range`; `withAliases` takes an alias for its name.
+    /// The place in the list of a field's name; `withAliases` takes an alias for its name.
     @inline(__always)
-    func index(of range: Range<Int>, in bytes: borrowing Span<UInt8>, withAliases: Bool = false)
+    func index(
+        of entry: HeaderFields.Entry,
+        in bytes: borrowing Span<UInt8>,
+        withAliases: Bool = false
+    )
         -> Int?
     {
-        guard !range.isEmpty,
-            lengths[Int(bytes[range.lowerBound] & 31)] &>> UInt64(min(range.count, 63)) & 1 == 1
+        guard
+            lengths[unchecked: Int(entry.initial)]
+                &>> UInt64(truncatingIfNeeded: min(entry.nameLength, 63)) & 1 == 1
         else { return nil }
-        return search(bytes.extracting(range), withAliases: withAliases)
+        return index(of: bytes.extracting(entry.name), withAliases: withAliases)
     }
 
-    private func search(_ name: borrowing Span<UInt8>, withAliases: Bool) -> Int? {
+    func index(of name: borrowing Span<UInt8>, withAliases: Bool = false) -> Int? {
         search: for (index, listed) in names.enumerated() {
             let text = UnsafeBufferPointer(start: listed.utf8Start, count: listed.utf8CodeUnitCount)
             guard
@@ -57,6 +62,42 @@ package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
     fileprivate static func folded(_ byte: UInt8) -> UInt8 {
         let lower: UInt8 = ASCII.lowercased(byte)
         return lower &- 0x61 < 26 || lower &- 0x30 < 10 ? lower : UInt8(ascii: "-")
+    }
+}
+
+/// What the characters of a field's name are.
+enum NameKind: UInt8 {
+    /// Letters, digits and hyphens.
+    case plain
+    /// A token with another sign.
+    case alias
+    case invalid
+
+    private static let ofBytes: [NameKind] = (0...255).map { byte in
+        !ASCII.isToken(byte)
+            ? .invalid : FieldNames.folded(byte) == ASCII.lowercased(byte) ? .plain : .alias
+    }
+
+    init(of name: borrowing Span<UInt8>) {
+        let (length, isAlias): (Int, Bool) = Self.token(startOf: name)
+        self = length == 0 || length < name.count ? .invalid : isAlias ? .alias : .plain
+    }
+
+    /// Measures the token with which `bytes` begin.
+    @inline(__always)
+    static func token(startOf bytes: borrowing Span<UInt8>) -> (length: Int, isAlias: Bool) {
+        ofBytes.withUnsafeBufferPointer { table in
+            var (length, isAlias): (Int, Bool) = (0, false)
+            while length < bytes.count {
+                let kind: NameKind = table[Int(bytes[unchecked: length])]
+                if kind != .plain {
+                    guard kind == .alias else { break }
+                    isAlias = true
+                }
+                length &+= 1
+            }
+            return (length, isAlias)
+        }
     }
 }
 
@@ -93,15 +134,11 @@ extension HeaderFields {
         removeEntries { names.contains($0.folded($1)) }
     }
 
-    private func isAlias(_ entry: Entry) -> Bool {
-        let name: Span<UInt8> = storage.span.extracting(entry.name)
-        for index in name.indices where !ASCII.plainName.contains(name[index]) { return true }
-        return false
-    }
+    private func isAlias(_ entry: Entry) -> Bool { entry.kind != .plain }
 
     @inline(__always)
     private func isLike(_ names: FieldNames, _ entry: Entry) -> Bool {
-        names.index(of: entry.name, in: storage.span, withAliases: true) != nil
+        names.index(of: entry, in: storage.span, withAliases: true) != nil
     }
 
     private func folded(_ entry: Entry) -> [UInt8] { storage[entry.name].map(FieldNames.folded) }

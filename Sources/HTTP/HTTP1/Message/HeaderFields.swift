@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// An ordered list of fields, whose names are compared without case (RFC 9110 §5).
 ///
 /// One array holds all bytes, and another the ranges of names and values: a head takes two
@@ -11,16 +13,35 @@ package struct HeaderFields: Sendable {
         private var nameCount: UInt32
         private var valueStart: UInt32
         private var valueCount: UInt32
-        /// Whether a parser has found the name a token, and no control character in the value.
-        let isChecked: Bool
+        /// The five low bits of the name's first byte, which do not depend on its case.
+        let initial: UInt8
+        let kind: NameKind
+        /// Whether the value is known to have no control character but the tab.
+        let isClean: Bool
 
-        init(name: Range<Int>, value: Range<Int>, isChecked: Bool = false) {
-            self.isChecked = isChecked
-            nameStart = UInt32(name.lowerBound)
-            nameCount = UInt32(name.count)
+        @inline(__always)
+        init(name: Range<Int>, value: Range<Int>, initial: UInt8, _ kind: NameKind, isClean: Bool) {
+            nameStart = UInt32(truncatingIfNeeded: name.lowerBound)
+            nameCount = UInt32(truncatingIfNeeded: name.upperBound &- name.lowerBound)
             valueStart = UInt32(value.lowerBound)
-            valueCount = UInt32(value.count)
+            valueCount = UInt32(truncatingIfNeeded: value.upperBound &- value.lowerBound)
+            self.initial = initial & 31
+            self.kind = kind
+            self.isClean = isClean
         }
+
+        /// Looks at a name and a value that lie in `bytes`.
+        init(name: Range<Int>, value: Range<Int>, in bytes: borrowing Span<UInt8>) {
+            self.init(
+                name: name,
+                value: value,
+                initial: name.isEmpty ? 0 : bytes[name.lowerBound],
+                NameKind(of: bytes.extracting(name)),
+                isClean: bytes.isFieldValue(value)
+            )
+        }
+
+        var nameLength: Int { Int(nameCount) }
 
         var name: Range<Int> {
             Range(uncheckedBounds: (Int(nameStart), Int(nameStart) &+ Int(nameCount)))
@@ -68,9 +89,13 @@ package struct HeaderFields: Sendable {
 
     /// Compares lengths first, because most searches find nothing.
     private func index(of name: String, from start: Int = 0) -> Int? {
-        let length: Int = name.utf8.count
-        for index in start..<entries.count where entries[index].name.count == length {
-            if has(entries[index], name) { return index }
+        let (length, entries): (Int, Span<Entry>) = (name.utf8.count, entries.span)
+        var index: Int = start
+        while index < entries.count {
+            if entries[unchecked: index].nameLength == length, has(entries[index], name) {
+                return index
+            }
+            index &+= 1
         }
         return nil
     }
@@ -90,24 +115,28 @@ package struct HeaderFields: Sendable {
 
     /// Copies a parsed field.
     mutating func append(_ line: FieldLine, of bytes: borrowing Span<UInt8>) {
-        let start = storage.count
-        let whole = line.name.lowerBound..<line.value.upperBound
-        bytes.extracting(whole).withUnsafeBufferPointer { storage.append(contentsOf: $0) }
-        let valueStart = start + line.value.lowerBound - whole.lowerBound
-        entries.append(
-            Entry(
-                name: start..<start + line.name.count,
-                value: valueStart..<valueStart + line.value.count
+        bytes.withUnsafeBufferPointer { bytes in
+            append(
+                nameBytes: UnsafeBufferPointer(rebasing: bytes[line.name]),
+                valueBytes: UnsafeBufferPointer(rebasing: bytes[line.value])
             )
-        )
+        }
     }
 
-    mutating func append(nameBytes: some Sequence<UInt8>, valueBytes: some Sequence<UInt8>) {
-        let nameStart = storage.count
-        storage.append(contentsOf: nameBytes)
-        let valueStart = storage.count
-        storage.append(contentsOf: valueBytes)
-        entries.append(Entry(name: nameStart..<valueStart, value: valueStart..<storage.count))
+    /// Stores a field as its line has it, so that it is written with one copy.
+    mutating func append(
+        nameBytes: UnsafeBufferPointer<UInt8>,
+        valueBytes: UnsafeBufferPointer<UInt8>
+    ) {
+        let name: Range<Int> = storage.count..<storage.count + nameBytes.count
+        ShortText.append(to: &storage, capacity: nameBytes.count + 2 + valueBytes.count) { text in
+            text.put(bytes: nameBytes)
+            text.put(": ")
+            text.put(bytes: valueBytes)
+        }
+        entries.append(
+            Entry(name: name, value: name.upperBound + 2..<storage.count, in: storage.span)
+        )
     }
 
     /// Replaces the first field called `name`, and removes the others.
@@ -132,6 +161,7 @@ package struct HeaderFields: Sendable {
     }
 
     /// Removes the entries that meet the condition, and copies nothing if there are none.
+    @inline(__always)
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
         guard entries.contains(where: { isUnwanted(self, $0) }) else { return }
         entries = entries.filter { !isUnwanted(self, $0) }
@@ -151,7 +181,7 @@ package struct HeaderFields: Sendable {
     ) {
         for index in entries.indices {
             let entry = entries[index]
-            guard let name = names.index(of: entry.name, in: storage.span) else { continue }
+            guard let name = names.index(of: entry, in: storage.span) else { continue }
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
@@ -163,7 +193,7 @@ package struct HeaderFields: Sendable {
                     storage.append(contentsOf: scalar.utf8)
                 }
             }
-            entries[index] = Entry(name: entry.name, value: start..<storage.count)
+            entries[index] = Entry(name: entry.name, value: start..<storage.count, in: storage.span)
         }
     }
 
@@ -225,13 +255,15 @@ struct FieldLine: Equatable {
     let name: Range<Int>
     /// The value without white space around it.
     let value: Range<Int>
+    let isAlias: Bool
 
     /// Parses `range`, which must not be empty, nor have control characters other than the tab.
     init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
         let first = bytes[range.lowerBound]
         guard first != ASCII.space, first != ASCII.tab else { throw .badRequest(.foldedField) }
-        var colon = range.lowerBound
-        while colon < range.upperBound, ASCII.isToken(bytes[colon]) { colon += 1 }
+        let (length, isAlias): (Int, Bool) = NameKind.token(startOf: bytes.extracting(range))
+        let colon: Int = range.lowerBound + length
+        self.isAlias = isAlias
         guard colon < range.upperBound else { throw .badRequest(.fieldWithoutColon) }
         guard bytes[colon] == UInt8(ascii: ":") else {
             let isSpace = bytes[colon] == ASCII.space || bytes[colon] == ASCII.tab
@@ -266,7 +298,15 @@ struct FieldSection: Equatable, Sendable {
             throw .fieldsTooLarge(limit: limits.fieldBytes)
         }
         let field = try FieldLine(bytes, range)
-        entries.append(HeaderFields.Entry(name: field.name, value: field.value, isChecked: true))
+        entries.append(
+            HeaderFields.Entry(
+                name: field.name,
+                value: field.value,
+                initial: bytes[range.lowerBound],
+                field.isAlias ? .alias : .plain,
+                isClean: true
+            )
+        )
         return field
     }
 }

@@ -115,7 +115,7 @@ struct HeadParser: Equatable, Sendable {
         _ limits: HTTPLimits
     ) throws(HTTPFault) -> Progress {
         while true {
-            let isFirst = line == nil
+            let isFirst: Bool = if case .none = line { true } else { false }
             let room = isFirst ? max(0, limits.requestLineBytes) : section.room(limits)
             switch scanner.next(in: bytes, limit: room) {
             case .more:
@@ -227,7 +227,7 @@ struct RequestTarget: Equatable, Sendable {
         _ range: Range<Int>,
         method: HTTPMethod
     ) throws(HTTPFault) {
-        guard method != .other("CONNECT") else { throw .badRequest(.authorityForm) }
+        if case .other("CONNECT") = method { throw .badRequest(.authorityForm) }
         var pathStart = range.lowerBound
         var authority: Range<Int>?
         if bytes[pathStart] != UInt8(ascii: "/") {

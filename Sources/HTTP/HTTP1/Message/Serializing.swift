@@ -15,7 +15,7 @@ enum ReservedFields {
 
 extension HeaderFields {
     /// Bytes of all names and values.
-    var contentBytes: Int { entries.reduce(0) { $0 + $1.name.count + $1.value.count } }
+    var contentBytes: Int { entries.reduce(0) { $0 &+ $1.nameLength &+ $1.value.count } }
 
     /// Bytes of the fields as lines.
     var lineBytes: Int { contentBytes + 4 * count }
@@ -45,16 +45,24 @@ extension ShortText {
     /// Puts each field after a line end, except those with an invalid name.
     mutating func put(_ fields: borrowing HeaderFields, except reserved: FieldNames) {
         let bytes: Span<UInt8> = fields.storage.span
-        for entry in fields.entries where reserved.index(of: entry.name, in: bytes) == nil {
-            guard entry.isChecked || bytes.isToken(entry.name) else { continue }
-            put("\r\n")
-            put(bytes, entry.name)
-            put(": ")
-            if entry.isChecked {
-                put(bytes, entry.value)
-            } else {
-                put(value: bytes.extracting(entry.value))
+        let entries: Span<HeaderFields.Entry> = fields.entries.span
+        for index in entries.indices {
+            let entry: HeaderFields.Entry = entries[index]
+            guard entry.kind != .invalid, reserved.index(of: entry, in: bytes) == nil else {
+                continue
             }
+            let (name, value): (Range<Int>, Range<Int>) = (entry.name, entry.value)
+            put("\r\n")
+            if entry.isClean, value.lowerBound == name.upperBound + 2,
+                bytes[name.upperBound] == UInt8(ascii: ":"),
+                bytes[name.upperBound + 1] == ASCII.space
+            {
+                put(bytes, name.lowerBound..<value.upperBound)
+                continue
+            }
+            put(bytes, name)
+            put(": ")
+            if entry.isClean { put(bytes, value) } else { put(value: bytes.extracting(value)) }
         }
     }
 }

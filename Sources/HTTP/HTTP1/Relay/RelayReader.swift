@@ -267,8 +267,9 @@ struct RelayCursor {
             let valueCount = Int(try number(2))
             let name = try take(nameCount)
             let value = try take(valueCount)
-            guard bytes.span.isToken(name), bytes.span.isFieldValue(value) else { throw .invalid }
-            entries.append(HeaderFields.Entry(name: name, value: value, isChecked: true))
+            let entry = HeaderFields.Entry(name: name, value: value, in: bytes.span)
+            guard entry.kind != .invalid, entry.isClean else { throw .invalid }
+            entries.append(entry)
         }
         return HeaderFields(storage: bytes, entries: entries)
     }

@@ -78,26 +78,27 @@ extension HeaderFields {
     /// `Content-Length` is left out, because the length travels in the head of the relayed message.
     /// `TE` is reduced to `trailers`. The result shares the bytes of these fields.
     package func forwardable(except names: FieldNames) -> HeaderFields {
-        let (span, hopByHop) = (storage.span, Self.hopByHop)
-        func isListed(_ entry: Entry) -> Bool {
-            hopByHop.index(of: entry.name, in: span) != nil
-                || names.index(of: entry.name, in: span) != nil
+        let (span, all, hopByHop) = (storage.span, entries.span, Self.hopByHop)
+        var (first, takesTrailers): (Int, Bool) = (0, false)
+        while first < all.count, hopByHop.index(of: all[first], in: span) == nil,
+            names.index(of: all[first], in: span) == nil
+        {
+            first += 1
         }
-        guard entries.contains(where: isListed) else { return self }
-        let options = connectionOptions
-        var takesTrailers = false
+        guard first < all.count else { return self }
+        let options: Set<[UInt8]> = connectionOptions
         // With room for the fields that the intermediary adds.
-        let kept = [Entry](unsafeUninitializedCapacity: entries.count + 8) { kept, count in
-            for entry in entries {
-                guard !isListed(entry) else {
+        let kept = [Entry](unsafeUninitializedCapacity: all.count + 8) { kept, count in
+            for index in all.indices {
+                let entry: Entry = all[index]
+                if index >= first, hopByHop.index(of: entry, in: span) != nil {
                     takesTrailers = takesTrailers || Self.takesTrailers(span, entry)
-                    continue
-                }
-                guard
+                } else if index < first || names.index(of: entry, in: span) == nil,
                     options.isEmpty || !options.contains(storage[entry.name].map(ASCII.lowercased))
-                else { continue }
-                kept.initializeElement(at: count, to: entry)
-                count += 1
+                {
+                    kept.initializeElement(at: count, to: entry)
+                    count += 1
+                }
             }
         }
         var fields = HeaderFields(storage: storage, entries: kept)
@@ -126,7 +127,7 @@ extension HeaderFields {
             var start = entry.value.lowerBound
             while let option = span.nextListElement(from: &start, to: entry.value.upperBound) {
                 // `close` is no field.
-                guard Self.hopByHop.index(of: option, in: span) == nil,
+                guard Self.hopByHop.index(of: span.extracting(option)) == nil,
                     !span.holdsIgnoringCase("close", at: option)
                 else { continue }
                 options.insert(storage[option].map(ASCII.lowercased))

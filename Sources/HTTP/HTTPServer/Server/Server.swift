@@ -8,7 +8,7 @@ package import TLS
 
 /// A running HTTP server.
 ///
-/// It serves on threads of its own, or on those of its settings; all members may be called from any thread.
+/// It serves on threads of its own, or on those of its settings. Any thread may use it.
 ///
 /// The gateway runs one for its API, and one for each further address.
 package final class Server: Sendable {

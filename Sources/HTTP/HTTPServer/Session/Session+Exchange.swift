@@ -87,6 +87,8 @@ extension Session {
         count(head.status, bytes: length ?? 0, exchange.note)
         var response = serverResponse(head, exchange.note)
         response.isRelayed = true
+        // A client that does not read must not hold megabytes of the system's memory.
+        if length ?? .max > Splicer.mostBytes { socket.limitUnsent() }
         let effect = connection.stream(response, length: length, at: now)
         resetIfKilled()
         // A response without content is complete.
@@ -132,8 +134,13 @@ extension Session {
         return .wait
     }
 
+    /// Takes a large body past the connection's buffer; returns whether there was some.
+    func takeBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
+        if try passBody(of: exchange) { true } else { try readBody(of: exchange) }
+    }
+
     /// Moves content from the socket straight to the listener's; returns whether there was some.
-    func passBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
+    private func passBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
         let ahead: Int = connection.contentAhead
         guard ahead >= Splicer.leastBytes, !isSecure, let listener = exchange.listener,
             let sink = listener.directSocket,
@@ -148,6 +155,20 @@ extension Session {
         exchange.progress(at: now)
         listener.passed(move.passed)
         if !move.rest.isEmpty { listener.receive(.content(move.rest)) }
+        return true
+    }
+
+    /// Reads content into the array that the listener gets; returns whether there was some.
+    private func readBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
+        // A piece of this size is one frame if it goes on to another node.
+        let most: Int = min(connection.contentAhead, RelaySender.largestPiece)
+        guard most >= Splicer.leastBytes, let content = try Array(upTo: most, readBy: readSocket),
+            !content.isEmpty
+        else { return false }
+        server.requestCounter.received(content.count)
+        connection.passed(content.count, keeping: content.count, at: now)
+        exchange.progress(at: now)
+        exchange.receive(.content(content))
         return true
     }
 

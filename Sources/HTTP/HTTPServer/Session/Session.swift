@@ -123,7 +123,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     private func read(untilEnd: Bool) {
         let buffer = server.readBuffer
         do throws(Errno) {
-            if let exchange, try passBody(of: exchange) {
+            if let exchange, try takeBody(of: exchange) {
                 mayHaveLeft = true
                 connection.borrow(from: &server.buffers)
                 return pump(.wait)

@@ -43,7 +43,7 @@ package struct CallHandle: Sendable {
 
     package init(_ action: @escaping @Sendable (Action) -> Void) { self.action = action }
 
-    /// The handle of an endpoint on a node's thread.
+    /// The handle of an endpoint on a traffic thread.
     init(_ id: CallID, on node: LoopRemote) {
         // Without `postToLanes`, which would need a second closure for each action.
         self.init { action in

@@ -175,7 +175,7 @@ extension Node {
 extension Node {
     /// Calls a method of a member.
     ///
-    /// `listener` receives the events of the call on the member's traffic thread; it must not block.
+    /// `listener` receives the call's events on the member's traffic thread; it must not block.
     package func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
         let (id, handle) = nextCall(to: order.member)
         start(id, order, listener)

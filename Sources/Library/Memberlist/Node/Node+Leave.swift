@@ -19,7 +19,7 @@ extension Node {
     }
 }
 
-/// Carries out a leave on the node's thread.
+/// Carries out a leave on the gossip thread.
 final class Departure {
     private unowned let node: NodeLoop
     private var waiting: [Promise<Result<Void, LeaveError>>] = []

@@ -19,7 +19,7 @@ extension Node {
 
     /// Replaces the metadata.
     ///
-    /// Calls `completion` once, on the node's thread; it must not block.
+    /// Calls `completion` once, on the gossip thread; it must not block.
     package func updateMetadata(
         _ bytes: [UInt8],
         timeout: Duration,

@@ -59,7 +59,7 @@ public final class Node: Sendable {
 
     /// Starts a node with a delegate, which is made when the sockets are bound.
     ///
-    /// `makeDelegate` runs on the node's thread before the node reads or sends anything. So the
+    /// `makeDelegate` runs on the gossip thread before the node reads or sends anything. So the
     /// node's snapshot is still empty, and requests to the node wait.
     package static func start<Delegate: NodeDelegate>(
         _ settings: NodeSettings,
@@ -203,10 +203,10 @@ public final class Node: Sendable {
         }
     }
 
-    /// Runs `work` on the node's thread, in order with the delegate's events; it must not block.
+    /// Runs `work` on the gossip thread, in order with the delegate's events; it must not block.
     package func perform(_ work: @escaping @Sendable () -> Void) { post { _ in work() } }
 
-    /// Runs `work` on the node's thread; drops it if the node has shut down.
+    /// Runs `work` on the gossip thread; drops it if the node has shut down.
     func post(_ work: @escaping @Sendable (NodeLoop) -> Void) { remote.postToNode(work) }
 }
 
@@ -268,7 +268,7 @@ extension Node {
 
     /// Makes a report.
     ///
-    /// Calls `completion` once, on the node's thread; it must not block.
+    /// Calls `completion` once, on the gossip thread; it must not block.
     ///
     /// The node's metrics are brought up to date first, so that they agree with the report.
     package func report(completion: @escaping @Sendable (NodeReport?) -> Void) {

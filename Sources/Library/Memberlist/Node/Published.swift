@@ -3,7 +3,7 @@
 import Reactor
 import Synchronization
 
-/// The state that the node's thread shares with all other threads.
+/// The state that the gossip thread shares with all other threads.
 final class Published: Sendable {
     private struct State {
         var snapshot: MemberSnapshot
@@ -42,7 +42,7 @@ final class Published: Sendable {
 
 /// The latest probe of each member.
 ///
-/// Only the node's thread writes; any thread reads.
+/// Only the gossip thread writes; any thread reads.
 ///
 /// Probes are not in the member snapshot: one ends every interval, and would publish a new snapshot
 /// each time.

@@ -78,7 +78,7 @@ extension Node {
     }
 }
 
-/// Work for a `SerfParticipant` on the node's thread; returns a result, and outputs to carry out.
+/// Work for a `SerfParticipant` on the gossip thread; returns a result, and outputs to carry out.
 package typealias SerfWork<Value> =
     @Sendable (inout SerfParticipant, Instant) throws(SerfRefusal) -> (Value, [SerfOutput])
 
@@ -91,7 +91,7 @@ package enum SerfReply: Equatable, Sendable {
 
 /// The same for the gateway; both return `nil` if the node does not speak Serf, or has shut down.
 extension Node {
-    /// Runs `work` on the node's thread; it must not block.
+    /// Runs `work` on the gossip thread; it must not block.
     package func withSerf<Value: Sendable>(
         _ work: @escaping SerfWork<Value>
     ) async -> Result<Value, SerfRefusal>? {

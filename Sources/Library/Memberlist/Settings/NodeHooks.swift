@@ -7,7 +7,7 @@ import Membership
 ///
 /// To only observe a node, use ``Node/events``, ``Node/messages`` and ``Node/probes`` instead.
 ///
-/// Hooks run on the node's thread, one at a time, and must return at once. While one runs, the node
+/// Hooks run on the gossip thread, one at a time, and must return at once. While one runs, the node
 /// does not answer its peers, and they may declare it dead. A hook may read ``Node/snapshot`` and
 /// start a task, but not wait for one. Some hooks run before ``Node/start(_:logger:)`` returns.
 public struct NodeHooks: Sendable {

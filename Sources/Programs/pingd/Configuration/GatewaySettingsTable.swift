@@ -40,7 +40,10 @@ enum HTTPSettings: SettingGroup {
                     + "https://console.example.com; repeatable."
             ),
         Setting("http-threads", \.gateway.threads, .number(1...64))
-            .help("Threads that serve the HTTP API, 1 to 64. (default: 1)"),
+            .help(
+                "Threads for visitors, forwards and messages, and as many for the API, 1 to 64. "
+                    + "(default: 1)"
+            ),
     ]
 
     private static let listener = SettingKind<HTTPAddress>(
