@@ -321,7 +321,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             exchange.report(.body(content))
         case .end(let trailers):
             hasServed = true
-            window?.endResponse(on: socket)
             self.exchange = nil
             if machine.isIdle, exchange.purpose == .relay, login != .over {
                 upstream.release(self)

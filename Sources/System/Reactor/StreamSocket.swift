@@ -65,8 +65,10 @@ package struct StreamSocket: ~Copyable, Sendable {
         try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, to: Self.unsentBytes)
     }
 
-    borrowing func setReceiveBuffer(to bytes: Int32) {
+    /// Sets how many bytes the peer may send ahead, about; the system then no longer adapts that.
+    borrowing func limitWindow(to bytes: Int32) {
         try? descriptor.setOption(SOL_SOCKET, SO_RCVBUF, to: bytes)
+        try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_WINDOW_CLAMP, to: 2 * bytes)
     }
 
     /// Has the close reset a TCP connection, so that the peer gets an error instead of an end.
