@@ -102,6 +102,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("GatewayAPI", "JSONText", "TextForms"),
         module("Findings", "GatewayAPI", "TextForms"),
         module("DNS", "TextForms"),
+        module("ACME", "GatewayAPI", "JSONText", "TextForms"),
         module("JobQueue", "Determinism", "TextForms"),
         module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
         module("OutboxProtocol", "Determinism", deque, heap),
@@ -151,7 +152,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
                 "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
-                "MemberAddresses", "Wire", "JSONText", deque, logging,
+                "MemberAddresses", "Wire", "JSONText", "ACME", "Findings", "Terminal",
+                "WireSecurity", deque, logging,
             ]
         ),
         .target(
@@ -182,7 +184,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayRequests", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
                 "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
                 "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
-                "Wire", "MemberAddresses", "ServiceRouting",
+                "Wire", "MemberAddresses", "ServiceRouting", "ACME",
             ]
         ),
         .executableTarget(
@@ -247,6 +249,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         program("journal-writer", "Journal", "Reactor", "Determinism", in: "JournalWriter"),
         tests("Findings", "Findings", "LinkDiagnosis"),
         tests("DNS", "DNS"),
+        tests("ACME", "ACME"),
         tests("JobQueue", "JobSimulation"),
         tests("OutboxProtocol", "OutboxSimulation"),
         tests("ServiceRouting", "ServiceRouting"),
@@ -268,6 +271,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
             "DNS",
             "Inspection",
             "JobQueue",
+            "ACME",
             "LinkDiagnosis",
             "ServiceRouting",
             data: ["Cases"]

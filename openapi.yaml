@@ -2857,6 +2857,47 @@ paths:
         '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /certificates:
+    get:
+      operationId: listCertificates
+      summary: The certificates of this node's public sites
+      description: >-
+        One entry for each host that this node publishes or redirects, if it has a public listener
+        with TLS. See `docs/api/certificates.md`.
+      tags: [cluster]
+      responses:
+        '200':
+          description: The hosts, sorted by name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [certificates, gateways]
+                properties:
+                  certificates:
+                    type: array
+                    items: { $ref: '#/components/schemas/Certificate' }
+                  gateways:
+                    type: array
+                    description: The live members with `--public-acme` that this node knows.
+                    items: { type: string }
+              example:
+                certificates:
+                  - host: example.com
+                    source: acme
+                    state: valid
+                    issuer: Let's Encrypt E7
+                    expiresAt: '2027-03-29T08:00:00.000Z'
+                    nextOrderAt: '2027-02-27T08:00:00.000Z'
+                    gateways: [web1, web2]
+                gateways: [web1, web2]
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NodeUnavailable' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /samples:
     get:
       operationId: listSamples
@@ -3664,7 +3705,7 @@ paths:
             type: string
             enum:
               [self, status, members, history, probes, samples, metrics, owner, coordinates, rtt,
-               services, outbox, traffic]
+               services, outbox, traffic, certificates]
           example: self
       responses:
         '200':
@@ -5568,6 +5609,39 @@ components:
       type: string
       description: A DNS label. Capitals count as small letters.
       pattern: '^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$'
+    Certificate:
+      type: object
+      required: [host, source, state]
+      properties:
+        host: { type: string }
+        source:
+          type: string
+          description: '`file` for `--public-cert`, `acme` for `--public-acme`, or `none`.'
+        state: { type: string, description: '`valid`, `expired` or `missing`.' }
+        file: { type: string, description: The path of a certificate of `--public-cert`. }
+        issuer: { type: string }
+        fingerprint: { type: string, description: 'The SHA-256, in hexadecimal.' }
+        expiresAt: { type: string, format: date-time }
+        nextOrderAt:
+          type: string
+          format: date-time
+          description: The next renewal, or the next attempt after a failure.
+        orderedBy: { type: string, description: 'The gateway that orders now, or is about to.' }
+        gateways:
+          type: array
+          description: >-
+            The live gateways that have this certificate. Missing for a file, because the files of
+            other gateways are not known.
+          items: { type: string }
+        error:
+          type: string
+          description: Why no certificate could be got or renewed, in the authority's words if it has any.
+        failingSince: { type: string, format: date-time }
+        testFailure:
+          type: string
+          description: Why a gateway could not fetch a challenge itself.
+        advice: { type: string, description: The next step. }
+
     TrafficRow:
       type: object
       required: [service, requests, errors, perSecond]

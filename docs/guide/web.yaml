@@ -2,7 +2,9 @@
 # This host serves visitors, and runs the shop.
 public-listen: [":80", "https://:443"]
 publish: {shop.example.com: shop}
-public-cert: /etc/pingd/site
+# With this you agree to the terms of Let's Encrypt.
+public-acme: ops@example.com
+public-acme-secret-file: /etc/pingd/web.secret
 public-ready-path: /ready
 access-log: /var/log/pingd/access.log
 # The shop's token can publish only these ports, so keep other programs off them.

@@ -354,6 +354,17 @@ def jobs():
     yield number.hex().encode() + b".1.61"
 
 
+def orders():
+    """An authority's directory, and its responses to an order."""
+    start = (b'{"newNonce":"n","newAccount":"a","newOrder":"o","renewalInfo":"i"}\n'
+             b'{"status":"pending","authorizations":["z"]}\n')
+    yield start + (b'{"status":"pending","challenges":[{"type":"http-01","url":"c","token":"t"}]}\n'
+                   b'{}\n{}\n{"status":"valid"}\n{"status":"ready","finalize":"f"}\n{}\n'
+                   b'{"status":"valid","certificate":"c"}')
+    yield start + b' {"type":"error:caa","detail":"\\u001b","subproblems":[{"detail":"d"}]}'
+    yield b'{"suggestedWindow":{"start":"2021-01-03T00:00:00Z","end":"2021-01-07T00:00:00Z"}}'
+
+
 def looks(key):
     """A field of what real clusters have answered."""
     for file in sorted((VECTORS / "clusters").glob("*.json")):
@@ -382,7 +393,7 @@ TARGETS = {
     "lane": lane, "relay": relay, "dns": dns, "filter": filters, "glob": globs,
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
-    "record": records, "jobs": jobs, "proxy-header": proxy_headers,
+    "record": records, "jobs": jobs, "proxy-header": proxy_headers, "acme": orders,
 }
 
 

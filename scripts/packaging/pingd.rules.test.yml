@@ -223,6 +223,8 @@ tests:
         values: '0x5 9x4'
       - series: 'pingd_reload_failed{job="pingd",instance="a"}'
         values: '1x10'
+      - series: 'pingd_acme_hosts_failing{job="pingd",instance="a"}'
+        values: '1x10'
       - series: 'pingd_consumers_stuck{job="pingd",instance="a"}'
         values: '0x5 1x4'
     promql_expr_test:
@@ -234,6 +236,7 @@ tests:
           - { labels: '{alertname="PingdInstanceFlaps",service="api"}', value: 1 }
           - { labels: '{alertname="PingdAccessLogLosesLines"}', value: 1 }
           - { labels: '{alertname="PingdReloadFailed"}', value: 1 }
+          - { labels: '{alertname="PingdCertificateFails"}', value: 1 }
           - { labels: '{alertname="PingdConsumerStuck"}', value: 1 }
 
   - name: messages without a reader pile up, and those with one do not

@@ -444,7 +444,17 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Replace the file of http-tls-cert or public-cert, then reload pingd. Open connections go on.
+            Replace the file of http-tls-cert or public-cert, then reload pingd. For public-acme, see
+            pingctl certificates.
+
+      - alert: PingdCertificateFails
+        expr: pingd_acme_hosts_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot get or renew the certificate of {{ $value }} of its hosts"
+          description: >-
+            pingctl certificates has the authority's reason, and the next step.
 
       - alert: PingdServiceDown
         # Not for a service whose members have all left on purpose.

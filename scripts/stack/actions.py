@@ -2,7 +2,6 @@
 """Planned work and faults. Each action repairs what it breaks, or leaves that to systemd."""
 
 import contextlib
-import ssl
 import time
 from collections.abc import Callable, Iterator
 
@@ -100,16 +99,6 @@ def deploy_what_cannot_start(trial: Trial, host: Host) -> None:
         result = host.attempt(commands("Deploy").replace("v2", next(trial.versions)))
     if result.returncode == 0 or shops(host) != before:
         raise Broken(f"the deploy exited with {result.returncode}, and left {shops(host)}")
-
-
-def renew_certificate(trial: Trial, host: Host) -> None:
-    trial.stack.issue_certificate()
-    host.run(commands("Renew the certificate"))
-    with trial.visitors.backends[host.name].connect().sock as connection:
-        assert isinstance(connection, ssl.SSLSocket)
-        shown = ssl.DER_cert_to_PEM_cert(connection.getpeercert(binary_form=True) or b"")
-    if shown != (trial.stack.files / "fullchain.pem").read_text():
-        raise Broken("visitors still get the old certificate")
 
 
 def reload(trial: Trial, host: Host) -> None:
@@ -263,7 +252,7 @@ def lose_jobs(trial: Trial, host: Host) -> None:
 
 # Each action, with the hosts among which the seed draws.
 PLANNED: list[tuple[Action, list[str]]] = [
-    (deploy, WEBS), (deploy_what_cannot_start, WEBS), (renew_certificate, WEBS), (reload, NAMES),
+    (deploy, WEBS), (deploy_what_cannot_start, WEBS), (reload, NAMES),
     (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
     (restart_worker, WORKERS),
 ]
@@ -277,6 +266,6 @@ FAULTS: list[tuple[Action, list[str]]] = [
 ACTIONS = PLANNED + FAULTS
 # Every run begins with the rest of the guide and a crash, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
-    (deploy, "web1"), (renew_certificate, "web2"), (rotate_keys, "web1"),
+    (deploy, "web1"), (rotate_keys, "web1"),
     (add_fifth_host, "back3"), (add_alerts, MONITOR), (kill_node, "web2"),
 ]

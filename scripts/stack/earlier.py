@@ -1,24 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 """The guide's stack as the last release, 0.4.0, can run it, and its upgrade node by node.
 
-That release has no queues, so its shop sends each order to a consumer at one worker. Each upgraded
-host moves to the queue, while the others go on as before.
+That release has its certificate in a file. It has no queues, so its shop sends each order to a
+consumer at one worker. Each upgraded host moves to the queue, while the others go on as before.
 """
 
 import re
 import shutil
+import subprocess
 import time
 from collections.abc import Iterator
 
 import actions
 from actions import WEBS, WORKERS, Action
 from guide import REPOSITORY, Stack
-from hosts import NAMES, Broken, Host, expect
+from hosts import NAMES, SITE, Broken, Host, expect
 from trial import Trial
 
 # A file of the guide, a pattern in it, and what that release needs there.
 CHANGES = [
     ("web.yaml", r"service-register: .*", "service-register: 127.0.0.1/32"),
+    ("web.yaml", r"public-acme: .*", "public-cert: /srv/site.pem"),
+    ("web.yaml", r"public-acme-secret-file: .*", ""),
+    ("web.yaml", r"public-acme-directory: .*\npublic-acme-ca: .*", ""),
     ("tokens", "queue=orders", "read,send"),
     ("worker.service", "--queue orders", "orders --no-pings"),
     ("worker.yaml", r"\Z", "delivery-attempts: 1000\n"),
@@ -29,6 +33,11 @@ CHANGES = [
 
 
 def adapt(stack: Stack) -> None:
+    site, trusted = stack.files.parent / "site.pem", stack.files / "trusted.pem"
+    key = subprocess.check_output(
+        ["openssl", "req", "-x509", "-nodes", "-days", "90", "-subj", f"/CN={SITE}", "-addext",
+         f"subjectAltName=DNS:{SITE}", "-keyout", "-", "-out", trusted], stderr=subprocess.DEVNULL)
+    site.write_bytes(trusted.read_bytes() + key)
     shutil.copy(stack.files / "worker.service", stack.files / "queue-worker.service")
     for name, pattern, replacement in CHANGES:
         text, count = re.subn(pattern, replacement, (stack.files / name).read_text())

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from authority import Pebble, resolve
 from hosts import NAMES, SITE, Host, expect
 from network import Network
 
@@ -55,23 +56,23 @@ class Stack:
                        cwd=self.files, check=True)
         self.credentials = {
             "Authorization": "Bearer " + (self.files / "admin.token").read_text().strip()}
-        self.openssl("-subj", "/CN=authority", "-keyout", "trusted.key", "-out", "trusted.pem")
-        self.issue_certificate()
+        self.pebble = self.replace_authority(folder)
+
+    def replace_authority(self, folder: Path) -> Pebble:
+        """Pebble stands for Let's Encrypt, and finds the site at the first web host."""
+        resolve([SITE], self.webs[0].address, folder)
+        pebble = Pebble(folder)
+        shutil.copy(pebble.certificate, folder / "srv")
+        (self.files / "trusted.pem").write_text(pebble.root)
+        with open(self.files / "web.yaml", "a") as settings:
+            settings.write(f"public-acme-directory: {pebble.directory}\n"
+                           f"public-acme-ca: /srv/{pebble.certificate.name}\n")
+        return pebble
 
     def offer(self, program: str) -> None:
         """Chooses the program that the package installs from now on."""
         (self.programs / "pingd").unlink(missing_ok=True)
         (self.programs / "pingd").symlink_to(program)
-
-    def openssl(self, *options: str) -> None:
-        subprocess.run(["openssl", "req", "-x509", "-nodes", "-days", "90", "-newkey", "ec",
-                        "-pkeyopt", "ec_paramgen_curve:P-256", *options],
-                       cwd=self.files, check=True, capture_output=True)
-
-    def issue_certificate(self) -> None:
-        self.openssl("-subj", f"/CN={SITE}", "-addext", f"subjectAltName=DNS:{SITE}",
-                     "-addext", "basicConstraints=CA:false", "-CA", "trusted.pem",
-                     "-CAkey", "trusted.key", "-keyout", "privkey.pem", "-out", "fullchain.pem")
 
     def follow(self, *headings: str) -> None:
         for heading in headings:
@@ -121,3 +122,4 @@ class Stack:
         for host in self.hosts.values():
             host.power_off()
             host.save_log()
+        self.pebble.close()

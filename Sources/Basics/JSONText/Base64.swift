@@ -14,6 +14,17 @@ package enum Base64 {
         }
     }
 
+    /// The same with the alphabet for URLs, and without padding (RFC 4648 §5).
+    package static func encodeForURL(_ bytes: [UInt8]) -> String {
+        String(encode(bytes).filter { $0 != "=" }.map { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 })
+    }
+
+    /// Reads either alphabet, with or without padding.
+    package static func decodeLoosely(_ text: String) -> [UInt8]? {
+        let digits = text.filter { $0 != "=" }.map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 }
+        return decode(String(digits) + String(repeating: "=", count: -digits.count & 3))
+    }
+
     /// The length of the text for this many bytes.
     static func length(of bytes: Int) -> Int { (bytes + 2) / 3 * 4 }
 

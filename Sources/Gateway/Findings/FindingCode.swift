@@ -82,6 +82,10 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case descriptorsLow = "descriptors-low"
     case connectionsRefused = "connections-refused"
     case certificateExpires = "certificate-expires"
+    case certificateFailing = "certificate-failing"
+    case certificateImpossible = "certificate-impossible"
+    case certificatesUnshared = "certificates-unshared"
+    case certificateFiles = "certificate-files"
     case packetsLost = "packets-lost"
     case packetsDropped = "packets-dropped"
     case foreignPackets = "foreign-packets"
@@ -215,7 +219,8 @@ extension FindingCode {
         case .messagesFailing: Row(.warning)
         case .descriptorsLow: Row(.warning)
         case .connectionsRefused: Row(.warning, causes: [.error(.descriptorsLow)])
-        case .certificateExpires: Row(.warning)
+        case .certificateExpires, .certificateFailing, .certificateImpossible: Row(.warning)
+        case .certificatesUnshared, .certificateFiles: Row(.warning)
         case .packetsLost: Row(.warning)
         case .packetsDropped: Row(.warning)
         case .foreignPackets:

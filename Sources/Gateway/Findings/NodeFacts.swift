@@ -62,6 +62,7 @@ package struct NodeFacts: Sendable {
     package var latest: Counts?
     /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
     package var certificateTime: Duration?
+    package var certificates: CertificateFacts = CertificateFacts()
     package var openDescriptors: UInt64?
     package var maximumDescriptors: UInt64?
     /// `nil` for a node without a journal.

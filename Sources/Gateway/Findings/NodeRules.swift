@@ -19,14 +19,14 @@ enum NodeRules {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
-            accessLog(node), QueueRules.unannounced(node),
+            accessLog(node), QueueRules.unannounced(node), CertificateRules(node).all,
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
     }
 
     /// What the node cannot know at the moment, a sentence each.
     static func unchecked(_ node: NodeFacts) -> [String] {
-        var gaps: [String] = []
+        var gaps: [String] = CertificateRules(node).unchecked
         if node.standing == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
         // In its first seconds, a node that others reject has no finding yet.
         let isEarly: Bool = node.standing == .searching && node.uptime <= joinTime
@@ -263,7 +263,8 @@ enum NodeRules {
                     : "The TLS certificate of \(node.name) expires in "
                         + (days == 0 ? "less than a day." : days == 1 ? "1 day." : "\(days) days."),
                 advice: "Renew the file of --http-tls-cert or --public-cert with its intermediate "
-                    + "certificates, then reload: systemctl reload pingd."
+                    + "certificates, then reload: systemctl reload pingd. pingctl certificates "
+                    + "shows those of the sites."
             )
         ]
     }

@@ -110,7 +110,7 @@ package final class Gateway: Sendable {
             if case .listener(let address) = core.settings.proxyPlace {
                 all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
             }
-            node.sites.adopt(published)
+            node.certificates.adopt(published)
             for listener in published.listeners where listener.isSecure {
                 let routes: Router = node.sites.router(redirect: nil)
                 all.append(try GatewayListener(.visitors, on: listener.address, routes, core))
@@ -124,6 +124,7 @@ package final class Gateway: Sendable {
             }
         } catch {
             for listener in all { listener.server.beginShutdown(grace: .zero) }
+            node.certificates.stop()
             throw error
         }
         return Gateway(all, core)
@@ -144,7 +145,7 @@ package final class Gateway: Sendable {
         core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
         core.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         core.history.keep(settings.retention)
-        if let published { core.node?.sites.adopt(published) }
+        if let published { core.node?.certificates.adopt(published) }
         for listener in listeners { listener.update(settings, core.node?.sites) }
     }
 
@@ -226,6 +227,7 @@ package final class Gateway: Sendable {
         for server in servers { server.beginShutdown(grace: grace) }
         for server in servers { await server.shutdown(grace: grace) }
         core.node?.localServices.stop()
+        core.node?.certificates.stop()
         core.node?.proxy?.stop()
         core.dns?.stop()
         core.feed.inboxStore?.reportUnstored()

@@ -45,6 +45,7 @@ struct GatewayListener: Sendable {
         }
         core.server.add(server)
         if role == .api { core.start(on: server) }
+        if role == .visitors { core.node?.sites.showCertificates(at: server) }
         let name: String = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
         core.logger.info("\(name) is listening", metadata: ["address": "\(address)"])
     }
@@ -53,7 +54,9 @@ struct GatewayListener: Sendable {
     func update(_ gateway: GatewaySettings, _ sites: PublicRoute?) {
         let settings: ServerSettings = Self.settings(of: role, gateway, sites)
         server.update(settings.limits, connections: settings.connections)
-        if let identity = settings.identity { server.replaceIdentity(with: identity) }
+        if role != .visitors, let identity = settings.identity {
+            server.replaceIdentity(with: identity)
+        }
         server.readmit()
     }
 

@@ -13,13 +13,27 @@ package final class HostCertificates: Sendable {
         self.all = all
         var byName: [String: [ServerIdentity]] = [:]
         for identity in all.sorted(by: { $0.expiry < $1.expiry }) {
-            for name in Self.names(of: identity) { byName[name, default: []].append(identity) }
+            for name in identity.hosts { byName[name, default: []].append(identity) }
         }
         self.byName = byName
     }
 
     /// Whether a certificate names `host`, which is in lower case.
     package func cover(_ host: String) -> Bool { byName[host] != nil || !wildcards(host).isEmpty }
+
+    /// The hosts with several certificates of one kind of key, and the files of those.
+    package var duplicates: [String: [String]] {
+        byName.compactMapValues { all in
+            guard all.count > 1 else { return nil }
+            return Dictionary(grouping: all, by: \.keyKind).values.first { $0.count > 1 }?
+                .map(\.path)
+        }
+    }
+
+    /// The certificate that clients are shown for `host`; `nil` unless one names it.
+    package func shown(for host: String, at now: Int64) -> ServerIdentity? {
+        cover(host) ? offered(for: host, at: now).last : nil
+    }
 
     private func wildcards(_ host: String) -> [ServerIdentity] {
         host.utf8.firstIndex(of: UInt8(ascii: ".")).flatMap { byName["*" + host[$0...]] } ?? []
@@ -54,10 +68,11 @@ package final class HostCertificates: Sendable {
             .count { copenssl_show(connection, $0.context) == 1 } > 0
     }
 
-    private static func names(of identity: ServerIdentity) -> [String] {
+    static func names(in context: copenssl_context) -> [String] {
+        guard context.pointer != nil else { return [] }
         var names: [String] = []
         withUnsafeMutablePointer(to: &names) {
-            copenssl_hosts(identity.context, { appendName($0, to: $1) }, $0)
+            copenssl_hosts(context, { appendName($0, to: $1) }, $0)
         }
         return names
     }

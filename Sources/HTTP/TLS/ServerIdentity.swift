@@ -14,6 +14,10 @@ package final class ServerIdentity: Sendable {
     package let expiry: Int64
     /// From when the renewal of one of those is overdue, in seconds since 1970.
     package let renewal: Int64
+    /// When the server's own certificate is valid.
+    package let validity: Validity
+    /// The DNS names of the certificate, in lower case.
+    package let hosts: [String]
     /// The file of the certificate; empty if there is one for each host.
     package let path: String
     /// The authorities of clients.
@@ -43,6 +47,8 @@ package final class ServerIdentity: Sendable {
         let periods: [Validity] = Self.periods(of: loaded.context)
         expiry = periods.map(\.until).min() ?? 0
         renewal = periods.map(\.renewal).min() ?? 0
+        validity = periods.first ?? Validity(from: 0, until: 0)
+        hosts = HostCertificates.names(in: loaded.context)
         authorities = Self.authorities(of: loaded.context)
         asksForCertificates = files.clientAuthorities != nil
         if let error = CertificateError(loaded, files) { throw error }
@@ -61,6 +67,8 @@ package final class ServerIdentity: Sendable {
         let first: ServerIdentity? = certificates.all.min { $0.renewal < $1.renewal }
         (expiry, renewal) = (certificates.all.map(\.expiry).min() ?? .max, first?.renewal ?? .max)
         (authorities, asksForCertificates, path) = ([], false, "")
+        validity = Validity(from: 0, until: expiry)
+        hosts = []
         guard context.pointer != nil else { throw .noLibrary("there is no memory") }
     }
 
@@ -105,11 +113,11 @@ package final class ServerIdentity: Sendable {
 }
 
 /// When a certificate is valid, in seconds since 1970.
-struct Validity {
+package struct Validity: Sendable {
     private static let longestWarning: Int64 = 14 * 86_400
 
-    let from: Int64
-    let until: Int64
+    package let from: Int64
+    package let until: Int64
 
     /// The beginning of the last two weeks, or of the last quarter if that is shorter.
     ///
@@ -177,6 +185,11 @@ package final class ServerTrust: Equatable, Sendable {
 
     /// Whether both are one object: each has read its files for itself.
     package static func == (one: ServerTrust, other: ServerTrust) -> Bool { one === other }
+
+    /// Whether these authorities have signed a server's certificate, whatever its dates.
+    package func vouches(for server: ServerIdentity) -> Bool {
+        copenssl_vouches(context, server.context) == 1
+    }
 
     /// Begins a connection to `host`, a name or an IP address that the server's certificate must
     /// have.

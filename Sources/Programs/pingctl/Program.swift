@@ -99,6 +99,7 @@ struct PingctlCommand: ParsableCommand {
                     LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
                     RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
                     InspectCommand.self, ServicesCommand.self, RunInstanceCommand.self,
+                    CertificatesCommand.self,
                 ]
             ),
             CommandGroup(
@@ -119,7 +120,7 @@ struct PingctlCommand: ParsableCommand {
             ),
             CommandGroup(
                 name: "Settings",
-                subcommands: [ContextCommand.self, CertificatesCommand.self]
+                subcommands: [ContextCommand.self, TLSCommand.self]
             ),
         ]
     )

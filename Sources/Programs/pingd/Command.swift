@@ -93,6 +93,7 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "Proxy") var proxy: Flags<ApplicationSettings>
     @OptionGroup(title: "Services") var services: Flags<ServiceSettingGroup>
     @OptionGroup(title: "Public sites") var sites: Flags<PublicSettingGroup>
+    @OptionGroup(title: "Automatic certificates") var certificates: Flags<ACMESettingGroup>
     @OptionGroup(title: "Configuration and log") var source: SourceOptions
     @OptionGroup(title: "Configuration and log") var log: Flags<LogSettings>
     @OptionGroup(title: "Protocol") var gossip: Flags<ProtocolSettings>
@@ -104,7 +105,7 @@ struct PingdCommand: ParsableCommand {
         [
             identity.texts, cluster.texts, history.texts, gossip.texts, tuning.texts,
             messages.texts, journal.texts, http.texts, tls.texts, limits.texts, proxy.texts,
-            services.texts, sites.texts,
+            services.texts, sites.texts, certificates.texts,
             log.texts, observe.texts, dns.texts,
         ]
         .reduce(into: [:]) { all, texts in all.merge(texts) { $1 } }

@@ -11,8 +11,10 @@
 
 #include <openssl/bio.h>
 #include <openssl/crypto.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/kdf.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -22,6 +24,7 @@
     F(ASN1_INTEGER_set_uint64) \
     F(ASN1_STRING_to_UTF8) \
     F(ASN1_TIME_to_tm) \
+    F(ASN1_get_object) \
     F(BIO_clear_flags) \
     F(BIO_ctrl) \
     F(BIO_free) \
@@ -37,7 +40,12 @@
     F(BIO_set_data) \
     F(BIO_set_flags) \
     F(BIO_set_init) \
+    F(BN_bn2binpad) \
+    F(BN_free) \
     F(CRYPTO_free) \
+    F(ECDSA_SIG_free) \
+    F(ECDSA_SIG_get0_r) \
+    F(ECDSA_SIG_get0_s) \
     F(ERR_clear_error) \
     F(ERR_peek_last_error) \
     F(ERR_reason_error_string) \
@@ -49,17 +57,28 @@
     F(EVP_CipherInit_ex2) \
     F(EVP_CipherUpdate) \
     F(EVP_Digest) \
+    F(EVP_DigestSign) \
+    F(EVP_DigestSignInit) \
     F(EVP_KDF_CTX_free) \
     F(EVP_KDF_CTX_new) \
     F(EVP_KDF_derive) \
     F(EVP_KDF_fetch) \
+    F(EVP_MD_CTX_free) \
+    F(EVP_MD_CTX_new) \
     F(EVP_MD_fetch) \
     F(EVP_PKEY_Q_keygen) \
     F(EVP_PKEY_free) \
+    F(EVP_PKEY_get_base_id) \
+    F(EVP_PKEY_get_bits) \
+    F(EVP_PKEY_get_bn_param) \
     F(EVP_sha256) \
     F(GENERAL_NAMES_free) \
+    F(HMAC) \
     F(OPENSSL_init_crypto) \
+    F(OPENSSL_sk_free) \
+    F(OPENSSL_sk_new_null) \
     F(OPENSSL_sk_num) \
+    F(OPENSSL_sk_push) \
     F(OPENSSL_sk_value) \
     F(OSSL_LIB_CTX_new) \
     F(OSSL_PARAM_construct_end) \
@@ -77,6 +96,16 @@
     F(X509_NAME_get_entry) \
     F(X509_NAME_get_index_by_NID) \
     F(X509_OBJECT_get0_X509) \
+    F(X509_REQ_add_extensions) \
+    F(X509_REQ_free) \
+    F(X509_REQ_new) \
+    F(X509_REQ_set_pubkey) \
+    F(X509_REQ_sign) \
+    F(X509_STORE_CTX_free) \
+    F(X509_STORE_CTX_init) \
+    F(X509_STORE_CTX_new) \
+    F(X509_STORE_CTX_set_flags) \
+    F(X509_STORE_CTX_set_purpose) \
     F(X509_STORE_add_cert) \
     F(X509_STORE_get0_objects) \
     F(X509_VERIFY_PARAM_set1_ip_asc) \
@@ -85,9 +114,11 @@
     F(X509_check_private_key) \
     F(X509_digest) \
     F(X509_free) \
+    F(X509_get0_authority_key_id) \
     F(X509_get0_notAfter) \
     F(X509_get0_notBefore) \
     F(X509_get_ext_d2i) \
+    F(X509_get_issuer_name) \
     F(X509_get_serialNumber) \
     F(X509_get_subject_name) \
     F(X509_getm_notAfter) \
@@ -98,7 +129,11 @@
     F(X509_set_pubkey) \
     F(X509_set_version) \
     F(X509_sign) \
-    F(X509_verify_cert_error_string)
+    F(X509_verify_cert) \
+    F(X509_verify_cert_error_string) \
+    F(d2i_ECDSA_SIG) \
+    F(i2d_ASN1_INTEGER) \
+    F(i2d_X509_REQ)
 
 #define LIBSSL_FUNCTIONS(F) \
     F(SSL_CIPHER_get_kx_nid) \
@@ -167,6 +202,10 @@ extern struct libssl_functions { LIBSSL_FUNCTIONS(COPENSSL_MEMBER) } libssl;
 
 /// Converts a certificate's time to seconds since 1970; 0 if the time is malformed.
 int64_t copenssl_seconds(const ASN1_TIME *time);
+/// Returns a certificate, if there is one, and a key in PEM, for free(3).
+char *copenssl_pem(X509 *certificate, EVP_PKEY *key);
+/// Writes the SHA-256 of a certificate.
+int copenssl_fingerprint_of(const X509 *certificate, copenssl_fingerprint *print);
 /// When a server accepted the connection, in seconds since 1970.
 int64_t copenssl_accepted_at(const SSL *connection);
 /// Has a server's tickets end with the certificates of their clients.

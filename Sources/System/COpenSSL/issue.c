@@ -69,12 +69,11 @@ static int fill(X509 *certificate, EVP_PKEY *key, struct signer signer, copenssl
            libcrypto.X509_sign(certificate, signer.key, libcrypto.EVP_sha256()) > 0;
 }
 
-/// Returns the certificate and its key in PEM, for free(3).
-static char *text(X509 *certificate, EVP_PKEY *key) {
+char *copenssl_pem(X509 *certificate, EVP_PKEY *key) {
     BIO *texts = libcrypto.BIO_new(libcrypto.BIO_s_mem());
     if (texts == NULL) return NULL;
     char *copy = NULL;
-    if (libcrypto.PEM_write_bio_X509(texts, certificate) == 1 &&
+    if ((certificate == NULL || libcrypto.PEM_write_bio_X509(texts, certificate) == 1) &&
         libcrypto.PEM_write_bio_PrivateKey(texts, key, NULL, NULL, 0, NULL, NULL) == 1) {
         char *bytes = NULL;
         long count = libcrypto.BIO_ctrl(texts, BIO_CTRL_INFO, 0, &bytes);
@@ -112,7 +111,7 @@ char *copenssl_issue(copenssl_order order, copenssl_text issuer, const char **pr
     if (!order.is_authority) signer = read_signer(issuer);
     if (key != NULL && certificate != NULL && signer.certificate != NULL && signer.key != NULL &&
         fill(certificate, key, signer, order)) {
-        issued = text(certificate, key);
+        issued = copenssl_pem(certificate, key);
     }
     if (issued == NULL) {
         *problem = libcrypto.ERR_reason_error_string(libcrypto.ERR_peek_last_error());

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-static int fingerprint(const X509 *certificate, copenssl_fingerprint *print) {
+int copenssl_fingerprint_of(const X509 *certificate, copenssl_fingerprint *print) {
     return libcrypto.X509_digest(certificate, libcrypto.EVP_sha256(), (uint8_t *)print->words,
                                  NULL) == 1;
 }
@@ -20,7 +20,7 @@ int copenssl_authority(copenssl_context context, int index, copenssl_fingerprint
     const OPENSSL_STACK *objects = (const OPENSSL_STACK *)libcrypto.X509_STORE_get0_objects(store);
     if (index >= libcrypto.OPENSSL_sk_num(objects)) return 0;
     X509 *authority = libcrypto.X509_OBJECT_get0_X509(libcrypto.OPENSSL_sk_value(objects, index));
-    return authority != NULL && fingerprint(authority, print);
+    return authority != NULL && copenssl_fingerprint_of(authority, print);
 }
 
 static int proof_in_ticket(SSL_SESSION *session, copenssl_proof *proof) {
@@ -45,7 +45,8 @@ int copenssl_proof_of(SSL *connection, copenssl_proof *proof) {
         int64_t end = copenssl_seconds(libcrypto.X509_get0_notAfter(certificate));
         if (end < proof->valid_until) proof->valid_until = end;
     }
-    return fingerprint(libcrypto.OPENSSL_sk_value(chain, count - 1), &proof->authority);
+    const X509 *authority = libcrypto.OPENSSL_sk_value(chain, count - 1);
+    return copenssl_fingerprint_of(authority, &proof->authority);
 }
 
 static int write_ticket(SSL *connection, void *unused) {

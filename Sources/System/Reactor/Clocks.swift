@@ -15,6 +15,7 @@ package enum MonotonicClock {
 package enum WallClock {
     /// Microseconds since 1970-01-01T00:00:00Z.
     package static var microseconds: Int64 { clinux_clock_nanoseconds(CLOCK_REALTIME) / 1_000 }
+    package static var seconds: Int64 { microseconds / 1_000_000 }
 }
 
 /// The machine's other clocks, and the name of its present run.

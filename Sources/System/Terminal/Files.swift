@@ -85,6 +85,31 @@ package enum OutputFile {
         }
     }
 
+    /// Replaces the file at `path` by one that only this user can read.
+    ///
+    /// At any moment, and after any crash, the path leads to the whole old file or the whole new
+    /// one: the bytes are written to a temporary file and synced to the disk before that file is
+    /// renamed. A failure leaves no temporary file behind.
+    package static func replace(_ path: String, with bytes: [UInt8]) throws(Failure) {
+        let temporary = "\(path).\(getpid()).new"
+        // A crashed process with the same number may have left its file behind.
+        unlink(temporary)
+        let descriptor = open(
+            temporary,
+            O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
+            0o600
+        )
+        guard descriptor >= 0 else { throw Failure(errno: errno, written: 0) }
+        defer { close(descriptor) }
+        guard write(bytes, to: descriptor), fsync(descriptor) == 0, rename(temporary, path) == 0
+        else {
+            let failure = Failure(errno: errno, written: 0)
+            unlink(temporary)
+            throw failure
+        }
+        syncFolder(of: path)
+    }
+
     /// The folder of a path with its last slash, and the name in it.
     package static func split(_ path: String) -> (folder: String, name: String) {
         let parts = path.parts(separatedBy: "/")

@@ -72,3 +72,14 @@ import Testing
         #expect(held == text.utf8.sorted())
     }
 }
+
+@Suite(.scoped) struct DateReadingTests {
+    @Test func `a date is read as it is written, and nothing else is`() {
+        for seconds: Int64 in [0, 784_111_777, 1_835_395_199] {
+            #expect(HTTPDate.seconds(of: HTTPDate(secondsSince1970: seconds).text) == seconds)
+        }
+        for text in ["", "120", "Sun, 31 Feb 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 CET"] {
+            #expect(HTTPDate.seconds(of: text) == nil)
+        }
+    }
+}

@@ -165,6 +165,7 @@ import Testing
         let files =
             ["http-token-file", "keyring", "upstream-ca"] + TLSSettings.settings.map(\.name)
             + ["observe-tls-ca", "observe-tls-cert", "observe-tls-key", "public-cert"]
+            + ACMESettingGroup.settings.map(\.name)
         for setting in Setting.all where !files.contains(setting.name) {
             let name = setting.name
             let text = try #require(values[name], "\(name) is not tried")

@@ -337,7 +337,7 @@ import Testing
     @Test(arguments: [
         ("--publish a=b", "only with --public-listen"),
         ("--public-listen :443", "write https://0.0.0.0:443"),
-        ("--public-listen https://:443", "needs --public-cert"),
+        ("--public-listen https://:443", "add --public-acme EMAIL, or --public-cert"),
         ("--public-listen :80,[::]:80", "overlaps"), ("--public-listen :8946", "of --http"),
         ("--public-listen :80 --no-lanes", "--no-lanes"),
         ("--publish a:80=b", "not a host"), ("--publish https://a=b", "not a host"),

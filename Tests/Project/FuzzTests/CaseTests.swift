@@ -37,6 +37,7 @@ import Testing
         Target(name: "answer", check: AnswerProperties.check),
         Target(name: "state", check: StateProperties.check),
         Target(name: "record", check: ServiceRecordProperties.check),
+        Target(name: "acme", check: OrderProperties.check),
         Target(name: "jobs", check: JobProperties.check),
         Target(name: "services", check: ServiceTagProperties.check),
     ]

@@ -26,6 +26,7 @@ final class NodeFeatures: Sendable {
     let reloads: ReloadResult = ReloadResult()
     let relay: RequestRelay
     let sites: PublicRoute
+    let certificates: CertificateDriver
     let announcer: ServiceAnnouncer
     let records: RecordDriver
     let metadata: MetadataEditor
@@ -91,6 +92,13 @@ final class NodeFeatures: Sendable {
         )
         forwarder = Forwarder(beside: relay, logger: logger)
         sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)
+        certificates = CertificateDriver(
+            access,
+            editor: metadata,
+            sites: sites,
+            version: settings.version,
+            logger: logger
+        )
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
@@ -112,6 +120,7 @@ final class NodeFeatures: Sendable {
             { parts.calls.readings(CallBroker.callMetrics) },
             { [proxyCounts] in proxyCounts.readings }, { [monitor] in monitor.readings },
             { [eventsAndQueries] in eventsAndQueries.readings },
+            { [certificates] in certificates.readings },
             { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
         forgetting = ForgetRoute(access: access, history: parts.history, outbox: outbox)
@@ -133,6 +142,7 @@ final class NodeFeatures: Sendable {
             counts: counts,
             monitor: monitor,
             services: localServices,
+            certificates: certificates,
             settings
         )
     }
@@ -150,6 +160,7 @@ final class NodeFeatures: Sendable {
         DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
         InstancesRoute(roster: access.roster, services: localServices).add(to: &routes)
         trafficRoute.add(to: &routes)
+        CertificatesRoute(certificates).add(to: &routes)
         own.add(to: &routes)
         diagnosis.add(to: &routes)
         MetricsRoute(
@@ -210,6 +221,7 @@ final class NodeFeatures: Sendable {
                 case .keys: method.answered(by: keys.answer)
                 case .queue: method.answered(by: queues.answerRequest)
                 case .jobSync: method.answered(by: queues.answerSync)
+                case .certificates: method.answered(by: certificates.answer)
                 case .report: method.answered(by: own.answer)
                 }
         }
@@ -247,6 +259,7 @@ final class NodeFeatures: Sendable {
         outbox?.membersChanged()
         queues.membersChanged()
         localServices.membersChanged()
+        certificates.membersChanged()
         eventsAndQueries.membersChanged()
     }
 

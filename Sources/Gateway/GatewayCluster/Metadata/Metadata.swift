@@ -85,9 +85,20 @@ struct MemberMetadata {
         members.first { $0.isCalled(JobTag.name) }?.value.string.flatMap { JobTag($0) }
     }
 
+    var certificates: String? { members.first { $0.isCalled(CertificateTag.name) }?.value.string }
+
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
         members.compactMap { member in member.value.text.map { (member.key, $0) } }
+    }
+}
+
+/// The tag `pingd.acme` of a gateway that orders certificates; its value changes at each start.
+package enum CertificateTag {
+    static let name: String = "pingd.acme"
+
+    package static func value(inMetadata bytes: [UInt8]) -> String? {
+        bytes.firstRange(of: name.utf8) == nil ? nil : MemberMetadata(bytes)?.certificates
     }
 }
 
@@ -108,6 +119,8 @@ package struct OwnMetadata: Equatable, Sendable {
     package var services: ServiceSummary?
     /// Is left out if the other tags leave no room, because earlier releases gave them that room.
     package var jobs: JobTag?
+    /// The value of `CertificateTag`.
+    private var certificates: String?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
     var roomBytes: Int = Self.limitBytes
 
@@ -175,6 +188,9 @@ package struct OwnMetadata: Equatable, Sendable {
         if let jobs {
             members.append(JSONTree.Member(key: JobTag.name, value: .string(jobs.value)))
         }
+        if let certificates {
+            members.append(JSONTree.Member(key: CertificateTag.name, value: .string(certificates)))
+        }
         if let services {
             members.append(JSONTree.Member(key: ServiceTag.name, value: .string(services)))
         }
@@ -209,6 +225,12 @@ package struct OwnMetadata: Equatable, Sendable {
         return try fitting(changed)
     }
 
+    package func replacingCertificateTag(with value: String?) throws(Problem) -> OwnMetadata {
+        var changed = self
+        changed.certificates = value
+        return try fitting(changed)
+    }
+
     private func fitting(_ changed: OwnMetadata) throws(Problem) -> OwnMetadata {
         let count = changed.bytes.count
         guard count <= Self.limitBytes else {
@@ -235,7 +257,7 @@ package struct OwnMetadata: Equatable, Sendable {
 
     private var bytesOfTagsAlone: Int {
         var alone = withoutJobs
-        (alone.announced, alone.services) = (nil, nil)
+        (alone.announced, alone.services, alone.certificates) = (nil, nil, nil)
         return alone.bytes.count
     }
 
@@ -251,7 +273,9 @@ package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
-    package static let reservedKeys: [String] = [key, ServiceTag.name, JobTag.name]
+    package static let reservedKeys: [String] = [
+        key, ServiceTag.name, JobTag.name, CertificateTag.name,
+    ]
 
     let hasLanes: Bool
     /// The address of the HTTP API for other machines.

@@ -26,6 +26,7 @@ package enum PeerMethod: String, CaseIterable {
     case keys = "pingd.keys"
     case queue = "pingd.queue"
     case jobSync = "pingd.job-sync"
+    case certificates = "pingd.certificates"
     /// The response of `GET /self`; any client that may call can ask for it.
     case report = "self"
 
@@ -64,6 +65,8 @@ package enum PeerMethod: String, CaseIterable {
         // Each has room for its most payloads, and for the rest of its most jobs.
         case .queue: Rules(bodyLimit: 5 << 20, replyLimit: 5 << 20)
         case .jobSync: Rules(bodyLimit: 8 << 20, replyLimit: 6 << 20)
+        // Each has room for the entries of 10,000 hosts that fail.
+        case .certificates: Rules(bodyLimit: 24 << 20, replyLimit: 24 << 20)
         case .report: Rules(bodyLimit: 1 << 20, replyLimit: 8 << 20)
         }
     }

@@ -17,7 +17,7 @@ package final class NodesRoute: Sendable {
     /// Paths of one segment that may be read; `members` and `services` have more below them.
     static let paths = [
         "self", "status", "members", "history", "probes", "samples", "metrics", "owner",
-        "coordinates", "rtt", "services", "outbox", "traffic",
+        "coordinates", "rtt", "services", "outbox", "traffic", "certificates",
     ]
     /// Answers that may be under way at once, since each is held in memory as a whole.
     static let readsAtOnce = 32

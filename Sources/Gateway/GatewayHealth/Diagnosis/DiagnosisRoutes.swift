@@ -27,6 +27,7 @@ package struct DiagnosisRoutes: Sendable {
         counts: NamedCounts,
         monitor: RequestMonitor,
         services: LocalServices,
+        certificates: CertificateDriver,
         _ settings: GatewaySettings
     ) {
         interval = settings.examinationInterval
@@ -42,7 +43,8 @@ package struct DiagnosisRoutes: Sendable {
             counts: counts,
             recent: RecentCounts(),
             monitor: monitor,
-            services: services
+            services: services,
+            certificates: certificates
         )
         trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)

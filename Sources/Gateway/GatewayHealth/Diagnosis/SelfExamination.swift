@@ -68,6 +68,7 @@ struct SelfExamination: Sendable {
     let recent: RecentCounts
     let monitor: RequestMonitor
     let services: LocalServices
+    let certificates: CertificateDriver
 
     func examine() async throws(Problem) -> Result {
         guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
@@ -92,6 +93,7 @@ struct SelfExamination: Sendable {
         {
             figures.certificateTime = .seconds(Int64(clamping: expiry) - now / 1_000)
         }
+        figures.certificates = certificates.facts
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors
         let growth: RecentCounts.Growth = recent.growth(

@@ -22,7 +22,7 @@ package struct ObserverRoutes: Sendable {
         ("/queries/{path...}", .send), ("/rpc/{path...}", .send), ("/proxy/{path...}", .send),
         ("/messages", .read), ("/messages/{path...}", .read), ("/consumers", .read),
         ("/outbox", .read), ("/outbox/{name}", .operate), ("/consumers/{name}", .operate),
-        ("/meta", .read), ("/keys", .operate), ("/traffic", .read),
+        ("/meta", .read), ("/keys", .operate), ("/traffic", .read), ("/certificates", .read),
         ("/join", .operate), ("/leave", .operate), ("/probes", .read), ("/coordinates", .read),
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
         ("/leave/preview", .operate), ("/consumers/{name}/preview", .operate),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ACME
 import Glibc
 import HTTP1
 import HTTPServer
@@ -8,7 +9,7 @@ import Synchronization
 
 /// Serves the files with which an ACME client proves that it controls a host (RFC 8555 §8.3).
 final class ChallengeFiles: Sendable {
-    private static let folder: String = "/.well-known/acme-challenge/"
+    static let folder: String = "/.well-known/acme-challenge/"
     /// Bytes of a file; a real one has about 90.
     private static let fileBytes: Int = 1_024
     /// Requests that may wait for the disk; further ones get 503.
@@ -20,15 +21,11 @@ final class ChallengeFiles: Sendable {
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {
-        guard path.hasPrefix(folder) else { return false }
-        let token: Substring.UTF8View = path[...].utf8.dropFirst(folder.utf8.count)
-        return (1...255).contains(token.count)
-            && token.allSatisfy { byte in
-                switch Unicode.Scalar(byte) {
-                case "a"..."z", "A"..."Z", "0"..."9", "-", "_": true
-                default: false
-                }
-            }
+        path.hasPrefix(folder) && Challenge.isToken(token(in: path))
+    }
+
+    static func token(in path: String) -> String {
+        String(decoding: path.utf8.dropFirst(folder.utf8.count), as: UTF8.self)
     }
 
     func serve(_ file: String, to client: StreamedExchange, otherwise missing: Response)

@@ -29,11 +29,25 @@ package final class PublicRoute: Sendable {
         }
     }
 
+    /// What the rules are made of.
+    private struct Sources: Sendable {
+        var given: PublicSettings = PublicSettings()
+        var ordered: [ServerIdentity] = []
+        /// The certificates of former files, which serve on until their hosts have ordered ones.
+        var former: [ServerIdentity] = []
+        var servers: [Server] = []
+    }
+
+    /// Returns the answer to a token of an order for a host.
+    typealias ChallengeAnswers = @Sendable (_ host: String, _ token: String) -> String?
+
     private let relay: RequestRelay
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
     private let challenges: ChallengeFiles = ChallengeFiles()
     private let rules: Mutex<Rules> = Mutex(Rules(PublicSettings()))
+    private let sources: Mutex<Sources> = Mutex(Sources())
+    private let answers: Mutex<ChallengeAnswers?> = Mutex(nil)
     /// When the listeners may close; `nil` until the node begins to stop.
     private let closing: Mutex<ContinuousClock.Instant?> = Mutex(nil)
 
@@ -42,15 +56,55 @@ package final class PublicRoute: Sendable {
     }
 
     package var quota: any ConnectionQuota { visitors }
+    /// What is served, with the ordered certificates.
     package var settings: PublicSettings { rules.withLock { $0 }.settings }
+    /// The same with only the certificates of files.
+    var given: PublicSettings { sources.withLock(\.given) }
 
     package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
         rules.withLock { $0 }.settings.balancers.contains(peer)
     }
 
-    package func adopt(_ settings: PublicSettings) {
-        let next: Rules = Rules(settings)
-        rules.withLock { $0 = next }
+    /// Has a listener show the present certificates from now on.
+    package func showCertificates(at server: Server) {
+        change { $0.servers.append(server) }
+    }
+
+    func show(_ ordered: [ServerIdentity]) { change { $0.ordered = ordered } }
+
+    func answerChallenges(with answer: @escaping ChallengeAnswers) {
+        answers.withLock { $0 = answer }
+    }
+
+    private func change(_ body: (inout Sources) -> Void) {
+        sources.withLock { sources in
+            body(&sources)
+            var settings = sources.given
+            let missing = settings.orderedHosts.subtracting(sources.ordered.flatMap(\.hosts))
+            sources.former.removeAll { identity in
+                let names = HostCertificates([identity])
+                return !missing.contains(where: names.cover)
+            }
+            if settings.acme != nil {
+                let all = settings.certificates.all + sources.ordered + sources.former
+                settings.certificates = HostCertificates(all)
+                settings.identity = try? ServerIdentity(choosingAmong: settings.certificates)
+            }
+            // No visitor may be redirected to HTTPS before its certificate is there.
+            if let identity = settings.identity {
+                for server in sources.servers { server.replaceIdentity(with: identity) }
+            }
+            let next = Rules(settings)
+            rules.withLock { $0 = next }
+        }
+    }
+
+    func adopt(_ settings: PublicSettings, ordered: [ServerIdentity]) {
+        change { sources in
+            sources.former += sources.given.certificates.all
+            sources.given = settings
+            sources.ordered = ordered
+        }
         visitors.adopt(settings)
         let byAddress: Set<ServiceName> = Set(settings.stickiness.filter { $1 == .address }.keys)
         relay.traffic.stickyForwards.withLock { $0 = byAddress }
@@ -154,13 +208,20 @@ package final class PublicRoute: Sendable {
         _ client: StreamedExchange,
         _ settings: PublicSettings
     ) -> StreamedReply? {
+        let name = SiteTable.host(of: request.fields["Host"] ?? "")
+        if settings.acme != nil,
+            let answer = answers.withLock({ $0 })?(name, ChallengeFiles.token(in: request.path))
+        {
+            return .now(Response(fields: ["Content-Type": "text/plain"], body: Array(answer.utf8)))
+        }
         var missing: Response = .bare(.notFound)
         // The query keeps two gateways from sending a client back and forth.
         if let peer = settings.challengePeer, request.rawQuery == nil {
             missing = Response(HTTPStatus(302), fields: ["Location": "\(peer)\(request.path)?last"])
         }
         guard let root = settings.challengeRoot else {
-            return settings.challengePeer == nil ? nil : .now(missing)
+            // An application that could answer would get a certificate for the host.
+            return settings.challengePeer == nil && settings.acme == nil ? nil : .now(missing)
         }
         return challenges.serve(root + request.path, to: client, otherwise: missing)
     }

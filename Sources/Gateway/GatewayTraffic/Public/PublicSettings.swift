@@ -32,6 +32,10 @@ package struct PublicSettings: Sendable {
     package var hostsAwaitingCertificate: Set<String> = []
     /// Chooses among `certificates`; `nil` if no listener speaks TLS.
     package var identity: ServerIdentity?
+    /// The folders of `--public-cert` that give no certificate.
+    package var emptyCertificateFolders: [String] = []
+    /// `nil` for a node that orders no certificates.
+    package var acme: ACMESettings?
     /// The directory below which an ACME client writes its challenges.
     package var challengeRoot: String?
     /// The origin that has the challenges which this node lacks.

@@ -102,7 +102,7 @@ struct SiteTable: Sendable {
         return sites["*" + host[dot...]].map { (host, $0) }
     }
 
-    private static func host(of authority: String) -> String {
+    static func host(of authority: String) -> String {
         let host: String = HostPort(authority: authority).host
         let isCanonical: Bool =
             host.utf8.last != UInt8(ascii: ".") && !host.utf8.contains { 0x41...0x5A ~= $0 }

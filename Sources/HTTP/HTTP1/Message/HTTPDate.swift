@@ -24,6 +24,18 @@ package struct HTTPDate: Equatable, Sendable {
         field = Self.name + text.utf8
     }
 
+    /// Reads a date in this form, and returns its seconds since 1970.
+    package static func seconds(of text: String) -> Int64? {
+        let parts = text.split { $0 == " " || $0 == ":" }
+        guard parts.count == 8, parts[7] == "GMT",
+            let month = months.firstIndex(of: String(parts[2])),
+            case let numbers = [1, 3, 4, 5, 6].compactMap({ UInt16(parts[$0]).map(Int64.init) }),
+            numbers.count == 5,
+            let date = CivilDate(year: numbers[1], month: Int64(month + 1), day: numbers[0])
+        else { return nil }
+        return date.daysSince1970 * 86_400 + numbers[2] * 3_600 + numbers[3] * 60 + numbers[4]
+    }
+
     private static func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
 
     private static let weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]

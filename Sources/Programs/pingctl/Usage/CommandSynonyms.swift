@@ -6,7 +6,8 @@ import TextForms
 /// What other programs call the commands of pingctl: serf, consul, kubectl, curl, systemctl.
 enum CommandSynonyms {
     private static let names: [String: [String]] = [
-        "ask": ["query"], "catalog": ["members"], "cert": ["tls"], "certs": ["tls"],
+        "ask": ["query"], "catalog": ["members"], "cert": ["certificates"],
+        "certs": ["certificates"],
         "check": ["doctor"], "cluster-info": ["status"], "debug": ["doctor"], "distance": ["rtt"],
         "emit": ["event"], "force-leave": ["forget"], "healthz": ["health"], "hosts": ["members"],
         "info": ["self"], "jobs": ["queues"],

@@ -70,6 +70,7 @@ struct Configuration: Sendable {
     var published: PublicSettings = PublicSettings()
     var publicListeners: [PublicListenAddress] = []
     var publicCertificates: [PublicCertificates.Entry] = []
+    var acme: ACMEOptions = ACMEOptions()
 
     /// `nil` for a node that answers no DNS queries.
     var dnsAddress: AddressText?

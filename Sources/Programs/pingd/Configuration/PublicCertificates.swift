@@ -33,6 +33,8 @@ enum PublicCertificates {
         case unknownLayout
         /// No site's certificate: parameters, an authority, a chain.
         case stray
+        /// A directory of the setting itself that has neither a certificate nor a problem.
+        case emptyFolder
     }
 
     /// The names in a directory of certbot, and in a secret of Kubernetes.
@@ -57,9 +59,15 @@ enum PublicCertificates {
             let inside: [Entry] = try entries(of: path)
                 .filter { isDirectory($0) || $0.hasSuffix(".pem") || $0.hasSuffix(".crt") }
                 .compactMap(entry(at:))
-            found += inside.isEmpty ? [entry(at: path)].compactMap(\.self) : inside
+            let entries = inside.isEmpty ? [entry(at: path)].compactMap(\.self) : inside
+            found += entries
+            if entries.allSatisfy({ $0.kind == .stray }) {
+                found.append(Entry(path: path, kind: .emptyFolder))
+            }
         }
-        let failed: Entry? = found.first { ![.stray, .unknownLayout].contains($0.kind) }
+        let failed: Entry? = found.first {
+            ![.stray, .unknownLayout, .emptyFolder].contains($0.kind)
+        }
         if let problem = failed?.problem, found.allSatisfy({ $0.files == nil }) {
             throw SettingError(problem, ofTarget: true)
         }

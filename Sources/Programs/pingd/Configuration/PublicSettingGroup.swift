@@ -211,8 +211,7 @@ extension Configuration {
 
     /// The published and the redirected hosts that no certificate names.
     var hostsWithoutCertificate: [String] {
-        Set(published.publications.map(\.host)).union(published.redirects.keys)
-            .filter { !published.certificates.cover($0) }.sorted()
+        published.hosts.filter { !published.certificates.cover($0) }.sorted()
     }
 
     /// Checks the settings of the public listeners, and loads their certificates.
@@ -226,7 +225,7 @@ extension Configuration {
         published.listeners = publicListeners.map {
             .init($0.address.listen, isSecure: $0.isSecure)
         }
-        guard publicListeners.contains(where: \.isSecure) else { return }
+        guard publicListeners.contains(where: \.isSecure) else { return try prepareACME() }
         do throws(CertificateError) {
             // An expired certificate must not prevent the start, because its renewal needs port 80.
             published.certificates = HostCertificates(
@@ -239,6 +238,9 @@ extension Configuration {
             throw failure(of: "public-cert", error.description, ofTarget: true)
         }
         published.hostsAwaitingCertificate = hostsOfUnusableCertificates
+        published.emptyCertificateFolders = publicCertificates.filter { $0.kind == .emptyFolder }
+            .map(\.path)
+        try prepareACME()
     }
 
     private func checkPublicListeners() throws(StartFailure) {
@@ -266,10 +268,10 @@ extension Configuration {
             }
         }
         switch (publicListeners.contains(where: \.isSecure), given["public-cert"] != nil) {
-        case (true, false):
+        case (true, false) where acme.email == nil:
             throw failure(
                 of: "public-listen",
-                "https:// needs --public-cert, which may name an empty directory at first"
+                "https:// needs certificates; add --public-acme EMAIL, or --public-cert"
             )
         case (false, true):
             throw failure(
@@ -293,8 +295,14 @@ extension Configuration {
                 throw failure(of: "public-cert", error.description, ofTarget: true)
             }
         }
-        let missing: [String] = hostsWithoutCertificate
+        let ordered = published.orderedHosts
+        let missing = hostsWithoutCertificate.filter { !ordered.contains($0) }
         guard !missing.isEmpty else { return }
+        if let host = missing.first(where: former.published.orderedHosts.contains) {
+            throw .configuration(
+                "public-acme no longer gets a certificate for \(host); restore it, or restart pingd"
+            )
+        }
         let shown: HostCertificates = HostCertificates(
             former.publicFiles.compactMap { try? ServerIdentity($0, at: nil) }
         )
@@ -310,10 +318,11 @@ extension Configuration {
         var settings: PublicSettings = published
         settings.listeners = current.published.listeners
         if settings.listeners.isEmpty { settings.readyPath = nil }
+        if !settings.listeners.contains(where: \.isSecure) { settings.acme = nil }
         return settings
     }
 
-    private func failure(of name: String, _ sentence: String, ofTarget: Bool = false)
+    func failure(of name: String, _ sentence: String, ofTarget: Bool = false)
         -> StartFailure
     {
         StartFailure(SettingError(sentence, ofTarget: ofTarget), at: given.origin(of: [name]))

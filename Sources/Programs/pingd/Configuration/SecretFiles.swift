@@ -39,16 +39,14 @@ enum KeyringFile {
 extension KeyringFile {
     /// Replaces the file at `path` by one with `keys`, the primary first.
     ///
-    /// At any moment, and after any crash, the path leads to the whole old file or the whole new
-    /// one: the keys are written to a temporary file of mode 0600 and synced to the disk before
-    /// that file is renamed. A failure leaves no temporary file behind. A symbolic link stays one.
+    /// A symbolic link stays one.
     static func write(_ keys: [[UInt8]], path: String) throws(SettingError) {
         let target = realpath(path, nil).map { resolved in
             defer { free(resolved) }
             return String(cString: resolved)
         }
-        do throws(WriteFailure) {
-            try replace(target ?? path, with: text(keys))
+        do throws(OutputFile.Failure) {
+            try OutputFile.replace(target ?? path, with: text(keys))
         } catch {
             throw .unwritableFile(path: path, errno: error.errno)
         }
@@ -58,36 +56,6 @@ extension KeyringFile {
     static func text(_ keys: [[UInt8]]) -> [UInt8] {
         let lines = keys.map { "  \"\(Base64.encode($0))\"" }
         return Array("[\n\(lines.joined(separator: ",\n"))\n]\n".utf8)
-    }
-
-    private struct WriteFailure: Error {
-        let errno: Int32
-        /// The failure of the last system call.
-        static var last: Self { Self(errno: Glibc.errno) }
-    }
-
-    private static func replace(
-        _ path: String,
-        with bytes: [UInt8]
-    ) throws(WriteFailure) {
-        let temporary = "\(path).\(getpid()).new"
-        // A crashed process with the same number may have left its file behind.
-        unlink(temporary)
-        do throws(WriteFailure) {
-            try create(temporary, bytes)
-            guard rename(temporary, path) == 0 else { throw .last }
-        } catch {
-            unlink(temporary)
-            throw error
-        }
-        OutputFile.syncFolder(of: path)
-    }
-
-    private static func create(_ path: String, _ bytes: [UInt8]) throws(WriteFailure) {
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .last }
-        defer { close(descriptor) }
-        guard OutputFile.write(bytes, to: descriptor), fsync(descriptor) == 0 else { throw .last }
     }
 }
 
@@ -211,7 +179,7 @@ enum TokenFile {
 }
 
 /// Reads the text of a file that a setting names, and who may use the file.
-private func readSecrets(
+func readSecrets(
     _ path: String,
     limitBytes: Int
 ) throws(SettingError) -> (bytes: [UInt8], access: FileAccess) {

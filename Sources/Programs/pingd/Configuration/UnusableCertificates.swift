@@ -21,6 +21,7 @@ extension Configuration {
         case .ofSite, .withoutCertificate: true
         // An entry with files had a certificate before a reload.
         case .stray: entry.files != nil
+        case .emptyFolder: false
         case .unknownLayout:
             entry.files != nil || publicFiles.isEmpty
                 || hostsWithoutCertificate.contains(where: entry.isNamed(after:))
@@ -38,7 +39,7 @@ extension Configuration {
                 hosts.formUnion(uncovered.filter { names.contains(Publication.wildcard(of: $0)) })
                 hosts.formUnion(names.filter { published.publishedName(of: $0) != nil })
             case .withoutCertificate: hosts.formUnion(uncovered.filter(entry.isNamed(after:)))
-            case .unknownLayout, .stray: break
+            case .unknownLayout, .stray, .emptyFolder: break
             }
         }
         return hosts.filter { !published.certificates.cover($0) }
@@ -51,7 +52,8 @@ extension Configuration {
         throws(StartFailure)
     {
         guard publicFiles.count < publicCertificates.count else { return }
-        for (index, entry) in publicCertificates.enumerated() where entry.files == nil {
+        for (index, entry) in publicCertificates.enumerated()
+        where entry.files == nil && entry.kind != .emptyFolder {
             publicCertificates[index].files =
                 former.publicCertificates.first { $0.path == entry.path }?.files
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ACME
 import Gateway
 import GatewayRequests
 import GatewayTraffic
@@ -42,7 +43,18 @@ extension Daemon {
     /// Warns of missing certificates, and of keys that are no secret.
     func warnOfPublicFiles(in configuration: Configuration) {
         let hosts: [String] = configuration.hostsWithoutCertificate
-        if configuration.published.identity != nil, !hosts.isEmpty {
+        if let acme = configuration.published.acme {
+            let obstacles = Dictionary(grouping: hosts) { acme.obstacle(for: $0) }
+            for case (let obstacle?, let hosts) in obstacles {
+                logger.warning(
+                    "published hosts get no certificate",
+                    metadata: [
+                        "hosts": "\(Self.names(hosts))", "reason": "\(obstacle.reason)",
+                        "advice": "\(obstacle.advice)",
+                    ]
+                )
+            }
+        } else if configuration.published.identity != nil, !hosts.isEmpty {
             logger.warning(
                 "published hosts have no certificate",
                 metadata: ["hosts": "\(Self.names(hosts))"]

@@ -105,7 +105,7 @@ extension Daemon {
             warnOfCertificate(of: gateway)
         }
         if applied.contains(where: {
-            ["publish", "public-redirect", "public-cert"].contains($0.name)
+            ["publish", "public-redirect", "public-cert", "public-acme"].contains($0.name)
         }) {
             warnOfPublicFiles(in: next)
         }

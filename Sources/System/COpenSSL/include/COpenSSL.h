@@ -151,6 +151,41 @@ typedef struct {
 char *_Nullable copenssl_issue(copenssl_order order, copenssl_text issuer,
                                const char *_Nullable *_Nonnull problem);
 
+// MARK: Certificates of an authority
+
+/// Makes a key on the curve P-256. Returns it in PEM, for free(3); NULL if that fails.
+char *_Nullable copenssl_new_key(void);
+/// Writes both coordinates of such a key's public point, 64 bytes. Returns 0 for any other text.
+int copenssl_public_point(copenssl_text key, uint8_t *point);
+/// Signs with ECDSA and SHA-256, and writes both numbers, 64 bytes. Returns 0 if that fails.
+int copenssl_sign(copenssl_text key, const void *_Nullable content, size_t count,
+                  uint8_t *signature);
+/// Calls `take` with a request for a certificate, in DER. `hosts` is like `DNS:example.com`.
+void copenssl_signing_request(copenssl_text key, const char *hosts,
+                              void (*take)(copenssl_text, void *), void *list);
+/// Writes the HMAC-SHA256 of `content`, 32 bytes. Returns 0 if that fails.
+int copenssl_hmac(const void *secret, size_t secret_count, const void *_Nullable content,
+                  size_t count, uint8_t *digest);
+
+/// A part of a certificate.
+typedef enum {
+    COPENSSL_FINGERPRINT,
+    /// The content of the number in DER.
+    COPENSSL_SERIAL,
+    COPENSSL_AUTHORITY_KEY_ID,
+    /// Both in UTF-8.
+    COPENSSL_ISSUER_ORGANIZATION,
+    COPENSSL_ISSUER_NAME,
+} copenssl_part;
+
+/// Calls `take` with a part of a server's certificate, if it has that part.
+void copenssl_read_part(copenssl_context server, copenssl_part part,
+                        void (*take)(copenssl_text, void *), void *list);
+/// Tells the kinds of keys apart, such as RSA and ECDSA.
+int copenssl_key_kind(copenssl_context server);
+/// Whether the authorities of `client` vouch for a server's certificate, whatever its dates.
+int copenssl_vouches(copenssl_context client, copenssl_context server);
+
 // MARK: Connections
 
 /// A connection over TLS on a socket that does not block, and that is not closed with it.

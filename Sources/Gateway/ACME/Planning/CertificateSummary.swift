@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import TextForms
+
+/// What gateways tell each other of a certificate; times are seconds since 1970.
+package struct CertificateSummary: Codable, Equatable, Sendable {
+    /// The SHA-256, in hexadecimal.
+    package let fingerprint: String
+    package let from: Int64
+    package let until: Int64
+    /// When a gateway got it from the authority.
+    package let obtained: Int64
+
+    package init(fingerprint: String, from: Int64, until: Int64, obtained: Int64) {
+        self.fingerprint = fingerprint
+        self.from = from
+        self.until = until
+        self.obtained = obtained
+    }
+
+    private var lifetime: Int64 { until - from }
+
+    /// Whether this one is newer; all gateways order any two certificates alike.
+    package func supersedes(_ other: CertificateSummary?) -> Bool {
+        guard let other else { return true }
+        // Some authorities begin all certificates of a day at midnight.
+        return (from, obtained, fingerprint) > (other.from, other.obtained, other.fingerprint)
+    }
+
+    /// When to renew: within the authority's window, or else after two thirds of the lifetime.
+    ///
+    /// The fingerprint takes the place of chance, so that all gateways find the same time.
+    package func renewal(within window: RenewalWindow?) -> Int64 {
+        guard let window, window.start < window.end, window.start > 0 else {
+            return from + lifetime * 2 / 3
+        }
+        let offset = Ownership(of: fingerprint).score("") % UInt64(window.end - window.start)
+        // A later renewal would leave no time for failures, and would be reported as overdue.
+        return min(window.start + Int64(offset), until - min(15 * 86_400, lifetime * 28 / 100))
+    }
+
+    /// When to ask for the window again (RFC 9773 §4.3).
+    package func nextAdvice(retryAfter: Int64?, at now: Int64) -> Int64 {
+        now + max(min(retryAfter ?? 6 * 3_600, 86_400), min(60, max(1, lifetime / 10)))
+    }
+
+    /// Whether a replacement at this time wastes the certificate.
+    package func isYoung(at now: Int64) -> Bool { now - obtained < lifetime / 4 }
+
+    package func isPlausible(at now: Int64) -> Bool {
+        fingerprint.utf8.count == 64 && (0...now + 86_400).contains(from)
+            && (0...now + 86_400).contains(obtained) && from < until && until < 1 << 40
+    }
+}
+
+/// Why no certificate can be ordered for a host.
+package enum HostObstacle: Sendable {
+    case wildcard
+    case address
+    case privateName
+
+    /// The last labels that are reserved, or usual in private networks.
+    private static let privateEndings: Set<String> = [
+        "alt", "arpa", "consul", "corp", "example", "home", "internal", "intranet", "invalid",
+        "lan",
+        "local", "localdomain", "localhost", "onion", "pingd", "private", "test",
+    ]
+
+    /// `host` is in lower case.
+    package init?(of host: String, atPublicAuthority isPublic: Bool) {
+        let labels = host.parts(separatedBy: ".")
+        let ending = labels.last ?? ""
+        if host.hasPrefix("*") {
+            self = .wildcard
+        } else if host.contains(":") || ending.allSatisfy(\.isNumber) {
+            self = .address
+        } else if isPublic, labels.count < 2 || Self.privateEndings.contains(ending) {
+            self = .privateName
+        } else {
+            return nil
+        }
+    }
+
+    package var reason: String {
+        switch self {
+        case .wildcard: "a wildcard needs the challenge DNS-01, which pingd does not answer"
+        case .address: "pingd orders no certificate for an IP address"
+        case .privateName: "a public authority gives no certificate for a private name"
+        }
+    }
+
+    package var advice: String {
+        switch self {
+        case .wildcard: "Get the certificate with lego --dns, and add its folder to public-cert."
+        case .address: "Publish a name, or add a certificate's file to public-cert."
+        case .privateName:
+            "Add a certificate's file to public-cert, or set public-acme-directory and "
+                + "public-acme-ca to your own authority."
+        }
+    }
+}

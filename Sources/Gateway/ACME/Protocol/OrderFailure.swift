@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import JSONText
+
+/// Why an order has brought no certificate.
+package struct OrderFailure: Error, Codable, Equatable, Sendable {
+    /// The cause decides about the pause and the advice.
+    package enum Cause: String, Codable, Sendable {
+        /// The authority has not got the answer to its challenge.
+        case validation
+        case rateLimited = "rate-limited"
+        /// The authority gives no certificate for this host.
+        case hostRefused = "host-refused"
+        case account
+        /// The authority is down, slow, or cannot be reached.
+        case unavailable
+        /// The authority's response makes no sense, or it finds none in the request.
+        case malformed
+        /// This gateway cannot use its disk, or make a key.
+        case local
+        /// The gateway has ended during the order.
+        case interrupted
+    }
+
+    /// Most bytes of `words`.
+    package static let wordsLimit: Int = 600
+
+    package let cause: Cause
+    /// The authority's own words if it has any, without control characters.
+    package let words: String
+    /// The seconds that the authority wants to be left alone.
+    package var retryAfter: Int64?
+
+    package init(_ cause: Cause, _ words: String) {
+        self.cause = cause
+        self.words = Self.printable(words)
+    }
+
+    /// Reads a problem document (RFC 8555 §6.7).
+    init(problem: Document, status: Int? = nil, otherwise cause: Cause = .malformed) {
+        let parts = [problem] + problem["subproblems"].elements.prefix(2)
+        let details = parts.compactMap { $0["detail"].text }.joined(separator: "; ")
+        let type = problem.problemType
+        let fallback =
+            status.map { "the authority answers \($0)" } ?? "the authority does not say why"
+        self.init(
+            Self.cause(ofType: type, status: status) ?? cause,
+            (type.map { "\($0): " } ?? "") + (details.isEmpty ? fallback : details)
+        )
+    }
+
+    /// Without `status`, the problem is that of a challenge or an order.
+    private static func cause(ofType type: String?, status: Int?) -> Cause? {
+        switch type {
+        case "rateLimited": .rateLimited
+        case "rejectedIdentifier", "unsupportedIdentifier", "caa": .hostRefused
+        case "serverInternal", "badNonce": .unavailable
+        case _ where status == nil: nil
+        case "accountDoesNotExist", "externalAccountRequired", "invalidContact",
+            "unsupportedContact", "userActionRequired", "unauthorized":
+            .account
+        default: status == 429 ? .rateLimited : status ?? 0 >= 500 ? .unavailable : nil
+        }
+    }
+
+    /// Escapes and cuts foreign text.
+    package static func printable(_ text: String) -> String {
+        let safe = PrintableText.escaping(String(text.unicodeScalars.prefix(2 * wordsLimit)))
+        guard safe.utf8.count > wordsLimit else { return safe }
+        // The cut may split a character, whose replacement has three bytes like the dots.
+        return String(decoding: safe.utf8.prefix(wordsLimit - 6), as: UTF8.self) + "…"
+    }
+}

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ACME
+import Findings
+import FoundationEssentials
+import GatewayCluster
+import Logging
+import Memberlist
+import Reactor
+import TLS
+import Wire
+import WireSecurity
+
+/// Exchanges reports and certificates with the other gateways (docs/internals/certificates.md).
+struct CertificateSharing: Sendable {
+    /// Both the call `pingd.certificates` and its reply.
+    private struct Message: Codable, Sendable {
+        /// The URL of the sender's directory.
+        let authority: String
+        /// That of the sender's account.
+        let thumbprint: String?
+        let report: HostReport
+        /// The hosts whose certificates the caller wants.
+        var wanted: [String] = []
+        /// Those certificates, each with its chain and key in PEM.
+        var certificates: [String: String] = [:]
+    }
+
+    /// Most certificates in one reply.
+    private static let batch: Int = 32
+    private static let timeout: Duration = .seconds(5)
+
+    let state: CertificateState
+    let access: NodeAccess
+    let logger: Logger
+
+    /// Returns whether all gateways that can answer challenges have the present entries.
+    func tellAll() async -> Bool {
+        let (names, version) = state.read { ($0.peers.reachable, $0.reports.version) }
+        return await withTaskGroup(of: Bool.self) { group in
+            for name in names { group.addTask { await exchange(with: name) >= version } }
+            return await group.reduce(true) { $0 && $1 }
+        }
+    }
+
+    /// Returns the version of the own entries that the gateway has; 0 if it has not answered.
+    @discardableResult
+    func exchange(with peer: String, asksForCertificates asks: Bool = false) async -> Int {
+        let call: (Message, Envelope)? = state.read { table in
+            guard let settings = table.settings else { return nil }
+            var message = Message(
+                authority: settings.directory,
+                thumbprint: table.thumbprint,
+                report: table.reports.report(for: peer)
+            )
+            if asks {
+                message.wanted = Array(
+                    table.wanted(from: peer, at: WallClock.seconds).prefix(Self.batch)
+                )
+            }
+            return (message, Envelope(settings, caller: table.name, callee: peer))
+        }
+        guard let (message, envelope) = call else { return 0 }
+        let body = envelope.seal(message, isReply: false)
+        let bytes = try? await access.call(
+            .certificates,
+            of: peer,
+            body: body,
+            within: Self.timeout
+        )
+        let reply = bytes.flatMap { envelope.open(Message.self, $0, isReply: true) }
+        let confirmed: Int? = state.change { table in
+            if let reply, Self.receive(reply, from: peer, into: &table) {
+                return table.reports.confirmed(by: peer)
+            }
+            if bytes != nil, reply == nil {
+                _ = table.peers.heard(
+                    from: peer,
+                    thumbprint: nil,
+                    obstacle: .otherSecret,
+                    at: WallClock.seconds
+                )
+            } else {
+                table.peers.failed(toReach: peer, at: WallClock.seconds)
+            }
+            return nil
+        }
+        guard let confirmed, let reply else { return 0 }
+        for host in message.wanted { take(reply.certificates[host], for: host, from: peer) }
+        return confirmed
+    }
+
+    /// Answers the method `pingd.certificates`; the reply is empty if the call cannot be opened.
+    func answer(_ body: [UInt8], from peer: String) throws(CallError) -> [UInt8] {
+        guard let settings = state.read(\.settings) else { throw .unknownMethod }
+        let envelope = Envelope(settings, caller: peer, callee: access.roster.localName)
+        guard let message = envelope.open(Message.self, body, isReply: false) else { return [] }
+        let reply: Message? = state.change { table in
+            guard Self.receive(message, from: peer, into: &table) else { return nil }
+            var reply = Message(
+                authority: settings.directory,
+                thumbprint: table.thumbprint,
+                report: table.reports.report(for: peer)
+            )
+            guard table.peers.sharing.contains(peer) else { return reply }
+            for host in message.wanted.prefix(Self.batch)
+            where table.reports.entry(for: host, at: peer) != nil {
+                reply.certificates[host] = table.current(host)?.record.pem
+            }
+            return reply
+        }
+        guard let reply else { throw .failed("the report is outside the limits") }
+        return envelope.seal(reply, isReply: true)
+    }
+
+    private static func receive(
+        _ message: Message,
+        from peer: String,
+        into table: inout CertificateTable
+    )
+        -> Bool
+    {
+        let now = WallClock.seconds
+        let isOther = message.authority != table.settings?.directory
+        let obstacle: GatewayPeers.Obstacle? =
+            !table.isEncrypted ? .noKey : isOther ? .otherAuthority : nil
+        guard peer != table.name, table.reports.receive(message.report, from: peer, at: now) else {
+            return false
+        }
+        let thumbprint = message.thumbprint.flatMap { Challenge.isToken($0) ? $0 : nil }
+        guard table.peers.heard(from: peer, thumbprint: thumbprint, obstacle: obstacle, at: now)
+        else {
+            table.reports.forget(peer)
+            return false
+        }
+        return true
+    }
+
+    /// Installs a certificate that a gateway has offered, or else asks for that one no more.
+    private func take(_ pem: String?, for host: String, from peer: String) {
+        let (offered, present, settings) = state.read {
+            ($0.reports.entry(for: host, at: peer)?.certificate, $0.current(host), $0.settings)
+        }
+        guard let offered, let settings, offered.supersedes(present?.summary) else { return }
+        let now = WallClock.seconds
+        let record = HeldCertificate.Record(
+            pem: pem ?? "",
+            authority: settings.directory,
+            obtained: offered.obtained
+        )
+        do throws(OrderFailure) {
+            let received = try HeldCertificate(record, for: host, at: state.path(of: host))
+            guard received.summary.fingerprint == offered.fingerprint else {
+                throw OrderFailure(.malformed, "it is not the one that was offered")
+            }
+            try Self.check(received, toReplace: present, trust: settings.trust, at: now)
+            state.change { table in
+                guard received.summary.supersedes(table.current(host)?.summary) else { return }
+                table.install(received, for: host, at: now)
+            }
+            logger.info(
+                "a certificate was received",
+                metadata: ["host": "\(host)", "from": "\(peer)"]
+            )
+        } catch {
+            state.change { $0.update(host) { $0.refused[peer] = offered.fingerprint } }
+            logger.warning(
+                "a gateway's certificate was refused",
+                metadata: ["host": "\(host)", "from": "\(peer)", "reason": "\(error.words)"]
+            )
+        }
+    }
+
+    private static func check(
+        _ received: HeldCertificate,
+        toReplace present: HeldCertificate?,
+        trust: ServerTrust,
+        at now: Int64
+    ) throws(OrderFailure) {
+        guard received.isValid(at: now), received.summary.supersedes(present?.summary) else {
+            throw OrderFailure(.malformed, "it is not valid now, or older than the present one")
+        }
+        // The roots of test authorities are in no list, so only a loss of trust is refused.
+        guard let present, present.isValid(at: now), trust.vouches(for: present.identity),
+            !trust.vouches(for: received.identity)
+        else { return }
+        throw OrderFailure(.malformed, "it is not trusted, and the present one is")
+    }
+}
+
+/// Seals the messages of one call with the secret of the gateways, if they have one.
+private struct Envelope {
+    private let cipher: KeyringCipher?
+    private let isSealed: Bool
+    private let names: String
+
+    init(_ settings: ACMESettings, caller: String, callee: String) {
+        let keys = settings.secrets.map { ContentHash.sha256("pingd.certificates\0".utf8 + $0) }
+        cipher = (try? Keyring(keys)).flatMap { KeyringCipher($0) }
+        isSealed = !keys.isEmpty
+        names = "\(caller)\0\(callee)\0"
+    }
+
+    func seal(_ message: some Encodable, isReply: Bool) -> [UInt8] {
+        let json = Array((try? JSONEncoder().encode(message)) ?? Data())
+        return isSealed ? cipher?.seal(json, associatedData: label(isReply)) ?? [] : json
+    }
+
+    func open<Message: Decodable>(_ type: Message.Type, _ bytes: [UInt8], isReply: Bool) -> Message?
+    {
+        var json: [UInt8]? = bytes
+        if isSealed {
+            json = bytes.withUnsafeBytes { try? cipher?.open($0, associatedData: label(isReply)) }
+        }
+        return json.flatMap { try? JSONDecoder().decode(type, from: Data($0)) }
+    }
+
+    /// Keeps a message from being replayed to another gateway, or back to its sender.
+    private func label(_ isReply: Bool) -> [UInt8] { Array(names.utf8) + [isReply ? 1 : 0] }
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import TextForms
+
+/// The other live gateways that have `--public-acme`, and whether this one can rely on each.
+///
+/// All times are seconds since 1970.
+struct GatewayPeers: Sendable {
+    typealias Obstacle = CertificateFacts.SharingObstacle
+
+    private struct Peer: Sendable {
+        /// `nil` for a gateway that has called before its tag was known.
+        var tag: String?
+        /// Since when an answer is missing; `nil` after one.
+        var awaitedSince: Int64?
+        let firstSeen: Int64
+        var obstacle: Obstacle?
+        var lastExchange: Int64 = 0
+        var isCalled: Bool = false
+        /// Stands for its account in the answers to challenges.
+        var thumbprint: String?
+    }
+
+    /// Most other gateways.
+    private static let limit: Int = 64
+    /// How long orders wait for a gateway that is alive and does not answer.
+    private static let answerTime: Int64 = 30
+    private static let exchangeInterval: Int64 = 60
+    /// How long the gateways must have been the same, since those that start together join in turn.
+    private static let settlingTime: Int64 = 3
+
+    /// How long challenges are answered for a gateway that may be beyond a partition.
+    private static let absenceTime: Int64 = 86_400
+
+    private var peers: [String: Peer] = [:]
+    private var absent: [String: (thumbprint: String, since: Int64)] = [:]
+    private var changed: Int64 = 0
+
+    /// Takes the tags of the live gateways, and returns the names of those that are gone.
+    mutating func follow(_ tags: [String: String], at now: Int64) -> [String] {
+        let gone = peers.filter {
+            tags[$0] == nil && ($1.tag != nil || now - $1.firstSeen > Self.answerTime)
+        }
+        absent = absent.filter { tags[$0] == nil && now - $1.since < Self.absenceTime }
+        for (name, peer) in gone {
+            peers[name] = nil
+            if absent.count < Self.limit { absent[name] = peer.thumbprint.map { ($0, now) } }
+        }
+        for (name, tag) in tags.sorted(by: <) where peers[name]?.tag != tag {
+            if let peer = peers[name], peer.tag == nil {
+                peers[name]?.tag = tag
+            } else if peers[name] != nil || peers.count < Self.limit {
+                peers[name] = Peer(tag: tag, awaitedSince: now, firstSeen: now)
+                changed = now
+            }
+        }
+        for (name, peer) in peers where now - (peer.awaitedSince ?? now) >= Self.answerTime {
+            peers[name]?.obstacle = .silent
+        }
+        return Array(gone.keys)
+    }
+
+    /// Notes a message of a gateway; returns `false` if there are too many.
+    mutating func heard(from name: String, thumbprint: String?, obstacle: Obstacle?, at now: Int64)
+        -> Bool
+    {
+        guard peers[name] != nil || peers.count < Self.limit else { return false }
+        peers[name, default: Peer(firstSeen: now)].awaitedSince = nil
+        peers[name]?.obstacle = obstacle
+        peers[name]?.thumbprint = thumbprint
+        return true
+    }
+
+    mutating func failed(toReach name: String, at now: Int64) {
+        let since = peers[name]?.awaitedSince
+        peers[name]?.awaitedSince = since ?? now
+    }
+
+    /// Begins the exchanges that are due; `hasNews` says for whom this gateway has or wants some.
+    mutating func beginExchanges(at now: Int64, hasNews: (String) -> Bool) -> [String] {
+        let due = peers.filter { name, peer in
+            let pause = abs(now - peer.lastExchange)
+            guard !peer.isCalled else { return false }
+            if peer.obstacle == .silent || peer.obstacle == .otherSecret { return pause >= 10 }
+            if peer.awaitedSince != nil { return pause >= 1 }
+            return pause >= Self.exchangeInterval || hasNews(name)
+        }
+        for name in due.keys {
+            peers[name]?.isCalled = true
+            peers[name]?.lastExchange = now
+        }
+        return Array(due.keys)
+    }
+
+    mutating func endExchange(with name: String) { peers[name]?.isCalled = false }
+
+    /// A new secret may be meant to lock a gateway out.
+    mutating func forgetAbsent() { absent = [:] }
+
+    /// The account of the gateway that owns a host among those that cannot tell their challenges.
+    ///
+    /// The authority may reach this gateway with the challenge of another side of a partition.
+    func thumbprint(ofAbsentOwnerOf host: String) -> String? {
+        let silent = peers.filter { $1.obstacle == .silent }.compactMapValues(\.thumbprint)
+        let all = absent.mapValues(\.thumbprint).merging(silent) { $1 }
+        let names = all.keys.sorted()
+        return Ownership(of: host).ranking(1, of: names).first.flatMap { all[names[$0]] }
+    }
+
+    var isEmpty: Bool { peers.isEmpty }
+    var obstacles: [String: Obstacle] { peers.compactMapValues(\.obstacle) }
+    var sharing: [String] { peers.filter { $1.obstacle == nil }.map(\.key) }
+
+    /// The gateways that can answer this one's challenges.
+    var reachable: [String] {
+        peers.filter { $1.obstacle != .silent && $1.obstacle != .otherSecret }.map(\.key)
+    }
+
+    /// The gateways whose answer is still awaited.
+    var awaited: [String] {
+        peers.filter { $1.awaitedSince != nil && $1.obstacle != .silent }.map(\.key).sorted()
+    }
+
+    func isSettled(at now: Int64) -> Bool { abs(now - changed) >= Self.settlingTime }
+}

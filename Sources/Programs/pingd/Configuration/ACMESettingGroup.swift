@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ACME
+import GatewayTraffic
+import JSONText
+import TLS
+import Terminal
+import TextForms
+
+/// The authority from which a gateway gets its certificates.
+enum ACMESettingGroup: SettingGroup {
+    private static let secretBytes: Int = 16
+    private static let fileLimit: Int = 4_096
+
+    static let settings: [Setting] = [
+        Setting("public-acme", \.acme.email, .optional(.value("email", email))).reloadable
+            .help(
+                "Get and renew a certificate for each published or redirected host that has none "
+                    + "in --public-cert. With this you agree to the authority's terms. Needs "
+                    + "--data-dir, and port 80."
+            ),
+        Setting("public-acme-directory", \.acme.directory, .optional(.value("url", directory)))
+            .reloadable
+            .help(
+                "The authority's directory, or staging for the trials of Let's Encrypt. (default: "
+                    + "Let's Encrypt)"
+            ),
+        Setting("public-acme-ca", \.acme.authorities, .certificates).reloadable
+            .help("Trust only the CAs in this file for that authority. (default: the system's)"),
+        Setting("public-acme-eab-file", \.acme.binding, .optional(.value("file", binding)))
+            .reloadable
+            .help("File with the key id and the HMAC key of an external account binding."),
+        Setting("public-acme-profile", \.acme.profile, .optional(.line("name", limitBytes: 64)))
+            .reloadable
+            .help("The authority's kind of certificate, such as shortlived. (default: its own)"),
+        Setting("public-acme-secret-file", \.acme.secrets, .optional(.value("file", secrets)))
+            .reloadable
+            .help(
+                "File with a secret that only gateways have. Without it, every holder of the "
+                    + "gossip key can get the private keys."
+            ),
+    ]
+
+    private static func email(_ text: String) throws(SettingError) -> String {
+        let parts = text.parts(separatedBy: "@")
+        guard parts.count == 2, !parts.contains(""), text.utf8.count <= 254,
+            text.utf8.allSatisfy({ 0x21...0x7E ~= $0 && !",:;<>?%\"\\".utf8.contains($0) })
+        else {
+            throw SettingError(
+                "\(text.quoted) is not one email address; write it like ops@example.com"
+            )
+        }
+        return text
+    }
+
+    private static func directory(_ text: String) throws(SettingError) -> String {
+        if text == "staging" { return ACMESettings.staging }
+        guard ACMESettings.host(ofDirectory: text) != nil else {
+            throw SettingError(
+                "\(text.quoted) is not valid; write staging, or a URL like "
+                    + "https://ca.example.com/directory"
+            )
+        }
+        return text
+    }
+
+    private static func binding(_ path: String) throws(SettingError) -> ACMESettings.Binding {
+        let words = try lines(of: path).flatMap { $0.split(whereSeparator: \.isWhitespace) }
+        guard words.count == 2, let key = Base64.decodeLoosely(String(words[1])), !key.isEmpty
+        else {
+            throw SettingError(
+                "\(path) has no binding; write only the key id, and then the HMAC key in base64",
+                ofTarget: true
+            )
+        }
+        return ACMESettings.Binding(id: String(words[0]), key: key)
+    }
+
+    private static func secrets(_ path: String) throws(SettingError) -> [[UInt8]] {
+        let secrets = try lines(of: path).map { Array($0.utf8) }
+        guard (1...4).contains(Set(secrets).count), Set(secrets).count == secrets.count,
+            secrets.allSatisfy({ $0.count >= secretBytes })
+        else {
+            throw SettingError(
+                "\(path) must have one to four different lines of \(secretBytes) characters or "
+                    + "more; make one with: openssl rand -hex 32",
+                ofTarget: true
+            )
+        }
+        return secrets
+    }
+
+    /// The lines of a file that are neither empty nor comments.
+    private static func lines(of path: String) throws(SettingError) -> [String] {
+        let file = try readSecrets(path, limitBytes: fileLimit)
+        return String(decoding: file.bytes, as: UTF8.self).textLines.map(\.trimmed)
+            .filter { !$0.isEmpty && !$0.hasPrefix("#") }
+    }
+}
+
+/// The values of those settings.
+struct ACMEOptions {
+    var email: String?
+    var directory: String?
+    var authorities: CertificateFile?
+    var binding: ACMESettings.Binding?
+    var profile: String?
+    var secrets: [[UInt8]]?
+}
+
+extension Configuration {
+    /// Checks the settings of `--public-acme`, and gives them to `published`.
+    mutating func prepareACME() throws(StartFailure) {
+        guard let email = acme.email else {
+            guard
+                let name = ACMESettingGroup.settings.map(\.name).first(where: { given[$0] != nil })
+            else { return }
+            throw failure(of: name, "works only with --public-acme; add that")
+        }
+        guard Set(publicListeners.map(\.isSecure)).count == 2 else {
+            throw failure(
+                of: "public-acme",
+                "needs a listener for the authority's challenge, and one with TLS; add "
+                    + "--public-listen :80 --public-listen https://:443"
+            )
+        }
+        guard let dataDirectory else {
+            throw failure(of: "public-acme", "each start would order again; add --data-dir")
+        }
+        let url = acme.directory ?? ACMESettings.letsEncrypt
+        var settings: ACMESettings
+        do throws(CertificateError) {
+            let trust = try ServerTrust(acme.authorities)
+            settings = ACMESettings(
+                email: email,
+                directory: url,
+                trust: trust,
+                dataDirectory: dataDirectory
+            )
+        } catch {
+            throw failure(of: "public-acme-ca", error.description, ofTarget: true)
+        }
+        let host = ACMESettings.host(ofDirectory: url) ?? ""
+        settings.isPublic =
+            host.hasSuffix(".letsencrypt.org")
+            || acme.authorities == nil && HostObstacle(of: host, atPublicAuthority: true) == nil
+        settings.binding = acme.binding
+        settings.profile = acme.profile
+        settings.secrets = acme.secrets ?? []
+        published.acme = settings
+        guard published.orderedHosts.count <= ReportExchange.hostLimit else {
+            throw failure(
+                of: "public-acme",
+                "serves at most \(ReportExchange.hostLimit) hosts; use --public-cert for the others"
+            )
+        }
+    }
+}

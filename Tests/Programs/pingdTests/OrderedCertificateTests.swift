@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import GatewayAPI
+import TLS
+import TestSupport
+import Testing
+
+/// `--public-acme` with an authority that is down; `scripts/soak --certificates` has a real one.
+@Suite(.scoped) struct OrderedCertificateTests {
+    private let directory = "https://\(TestPort.address())/dir"
+    private let authority: CertificateAuthority
+    private let trusted: TemporaryFile
+    private let key = ["--key", KeyTests.key]
+
+    init() throws {
+        authority = try CertificateAuthority(name: "test", days: 90)
+        trusted = try TemporaryFile(String(decoding: authority.certificate, as: UTF8.self))
+    }
+
+    private func pem(_ hosts: String, by other: CertificateAuthority? = nil) throws -> String {
+        String(
+            decoding: try (other ?? authority).issue("site", hosts: hosts, days: 60),
+            as: UTF8.self
+        )
+    }
+
+    /// A data directory with a certificate for `a.test`.
+    private func data(with pem: String? = nil, obtained: Int = 1) throws -> String {
+        let folder = try Temporary.folder().appending(path: "certificates")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        if let pem {
+            let history: [String: Any] = [
+                "stamp": 0, "failures": 0, "starts": [], "wasted": [], "pausedUntil": 0,
+                "refusedUntil": 0,
+            ]
+            let certificate: [String: Any] = [
+                "pem": pem, "authority": directory, "obtained": obtained, "nextAdvice": 0,
+            ]
+            let file: [String: Any] = [
+                "authority": directory, "history": history, "certificate": certificate,
+            ]
+            try JSONSerialization.data(withJSONObject: file).write(
+                to: folder.appending(path: "a.test.json")
+            )
+        }
+        return folder.deletingLastPathComponent().path
+    }
+
+    private func options(
+        _ data: String,
+        hosts: String = "a.test=web",
+        at plain: String = TestPort.address()
+    ) -> [String] {
+        [
+            "--public-listen", "\(plain),https://\(TestPort.address())", "--publish", hosts,
+            "--public-acme", "ops@example.com", "--public-acme-directory", directory,
+            "--public-acme-ca", trusted.path, "--data-dir", data,
+        ]
+    }
+
+    private func rows(_ node: NodeProcess) throws -> [CertificateBody] {
+        let body = try node.ask("GET /certificates").body
+        return try JSONDecoder().decode(CertificatesBody.self, from: Data(body.utf8)).certificates
+    }
+
+    private func expectStatus(of node: NodeProcess, _ words: String) throws {
+        try eventually(words) { try node.ask("GET /status").body.contains(words) }
+    }
+
+    @Test func `a certificate reaches the gateways that publish its host, and stays there`() throws
+    {
+        let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + key)
+        let join = key + ["--join", first.address]
+        let (own, foreign, plain) = (try data(), try data(), TestPort.address())
+        let other = try NodeProcess("other", options(foreign, hosts: "b.test=web") + join)
+        let second = try NodeProcess("second", options(own, at: plain) + join)
+        try eventually { try rows(first).first?.gateways == ["first", "second"] }
+        try eventually { FileManager.default.fileExists(atPath: own + "/certificates/a.test.json") }
+        let fingerprint = try #require(rows(first).first?.fingerprint)
+        try first.stop()
+        try other.stop()
+        #expect(!FileManager.default.fileExists(atPath: foreign + "/certificates/a.test.json"))
+        let again = try second.restarted()
+        try eventually { try rows(again).first?.fingerprint == fingerprint }
+        try eventually {
+            (try? TestConnection(plain, request: "GET /", host: "a.test").response().status) == 301
+        }
+        let challenge = "GET /.well-known/acme-challenge/unknown"
+        #expect(
+            try TestConnection(plain, request: challenge, host: "a.test").response().status == 404
+        )
+    }
+
+    @Test(arguments: ["the cluster has no key", "the secret differs", "the authority differs"])
+    func `no key travels between gateways that do not belong together`(reason: String) throws {
+        let secret = try TemporaryFile("# ours\r\n0123456789abcdef\r\n")
+        let shared = reason.contains("no key") ? [] : key
+        let own =
+            reason.contains("secret")
+            ? ["--public-acme-secret-file", secret.path]
+            : reason.contains("authority") ? ["--public-acme-directory", directory + "2"] : []
+        let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + shared)
+        let second = try NodeProcess(
+            "second",
+            options(data()) + shared + own + ["--join", first.address]
+        )
+        try expectStatus(of: second, reason)
+        try expectStatus(of: second, "second has no valid certificate for a.test: 127.0.0.1")
+        #expect(try rows(second).first?.state == "missing")
+        #expect(try second.ask("GET /metrics").body.contains("\npingd_acme_hosts_failing 1\n"))
+    }
+
+    @Test func `an untrusted certificate does not replace a trusted one`() throws {
+        let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + key)
+        let forged = try pem("DNS:a.test", by: CertificateAuthority(name: "forger", days: 90))
+        _ = try NodeProcess(
+            "second",
+            options(data(with: forged, obtained: 2)) + key + ["--join", first.address]
+        )
+        try eventually {
+            first.program.errors.text.contains("it is not trusted, and the present one is")
+        }
+        #expect(try rows(first).first?.issuer == "test")
+    }
+
+    @Test func `a certificate with further names is not used`() throws {
+        let node = try NodeProcess("n", options(data(with: pem("DNS:a.test,DNS:b.test"))))
+        try eventually { node.program.errors.text.contains("not for a.test alone") }
+        #expect(try rows(node).first?.state == "missing")
+    }
+
+    @Test func `files come first, and the hosts that get no order are named`() throws {
+        let (files, empty) = (try Temporary.folder(), try Temporary.folder())
+        for name in ["old.pem", "new.pem"] {
+            try Data(pem("DNS:b.test").utf8).write(to: files.appending(path: name))
+        }
+        // As lego leaves it.
+        try Data(authority.certificate).write(to: files.appending(path: "b.test.issuer.crt"))
+        let node = try NodeProcess(
+            "n",
+            options(data(), hosts: "a.test=web,b.test=web,*.c.test=web,10.0.0.1=web")
+                + ["--public-cert", files.path, "--public-cert", empty.path]
+        )
+        try eventually { try rows(node).map(\.source) == ["none", "none", "acme", "file"] }
+        for words in [
+            "no certificate for *.c.test: a wildcard", "lego", "no certificate for 10.0.0.1",
+            "several certificates for b.test", "finds no certificate in \(empty.path)",
+        ] { try expectStatus(of: node, words) }
+        let listing = try TestProgram("pingctl").run(["certificates", "--url", node.url])
+        #expect(
+            listing.status == 1 && listing.output.contains("  next  Get the certificate with lego")
+        )
+    }
+
+    @Test(arguments: [
+        (["--public-acme", "ops"], "is not one email address"),
+        (["--public-acme-directory", "http://ca.test/"], "write staging, or a URL"),
+        (["--public-acme-directory", "staging"], "works only with --public-acme"),
+        (
+            ["--public-acme", "a@b", "--public-listen", "https://127.0.0.1:1"],
+            "--public-listen :80"
+        ),
+        (["--public-acme", "a@b", "--public-listen", "1,https://127.0.0.1:2"], "add --data-dir"),
+    ])
+    func `a setting that cannot work says what is missing`(flags: [String], words: String) throws {
+        let result = try TestProgram("pingd").run(["--check-config"] + flags)
+        #expect(result.status == 64 && result.errors.contains(words))
+    }
+}
