@@ -143,7 +143,7 @@ import Testing
         }
     }
 
-    @Test func `a thousand who ask at once share a report, and the next has one of its own`() {
+    @Test func `a thousand who ask at once share a report that begins after they have asked`() {
         let node = Node()
         let answered = Mutex(0)
         let reports = SharedReports { completion in node.asked.withLock { $0.append(completion) } }
@@ -151,7 +151,9 @@ import Testing
         #expect(node.asked.withLock { $0.count } == 1)
         #expect(answered.withLock { $0 } == 0)
         node.answer()
-        #expect(answered.withLock { $0 } == 1_000)
+        #expect(answered.withLock { $0 } == 1 && node.asked.withLock { $0.count } == 1)
+        node.answer()
+        #expect(answered.withLock { $0 } == 1_000 && node.asked.withLock { $0.isEmpty })
         reports.ask { _ in answered.withLock { $0 += 1 } }
         #expect(node.asked.withLock { $0.count } == 1)
         node.answer()
@@ -165,7 +167,7 @@ import Testing
         for _ in 0..<SharedReports.waitingLimit + 10 {
             reports.ask { _ in answered.withLock { $0 += 1 } }
         }
-        node.answer()
+        for _ in 0..<2 { node.answer() }
         #expect(answered.withLock { $0 } == SharedReports.waitingLimit)
     }
 }

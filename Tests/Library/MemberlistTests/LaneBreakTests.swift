@@ -179,10 +179,9 @@ import Wire
             }
             try await Self.expect(round * 500..<(round + 1) * 500, outcomes, messages)
         }
-        // The old connection may still be closing.
-        try await eventually("a close for the key") { () async in
-            await first.report()?.counters.contains { $0.name.hasSuffix("key-changed") } == true
-        }
+        // Each node's traffic thread learns of the key by itself, so either may close first.
+        let counters = await [first.report(), second.report()].flatMap { $0?.counters ?? [] }
+        #expect(counters.contains { $0.name.hasSuffix("key-changed") })
         await first.shutdown()
         await second.shutdown()
     }

@@ -94,9 +94,9 @@ package typealias CallResult = Result<[UInt8], CallError>
 
 /// Asks the node for one report at a time, however many requests wait for it.
 ///
-/// A report takes time on the node's thread. Thousands at once would delay its acks, and other
-/// members would suspect the node. A request that shares a report gets a fresh one all the same,
-/// since the node makes it and completes the call in one turn.
+/// A report takes time on the gossip thread. Thousands at once would delay its acks, and other
+/// members would suspect the node. Requests that come while one is being made share the next,
+/// because it may have the traffic threads' figures from before their time.
 package final class SharedReports: Sendable {
     package typealias Completion = @Sendable (NodeReport?) -> Void
 
@@ -104,23 +104,32 @@ package final class SharedReports: Sendable {
     static let waitingLimit = 16_384
 
     private let source: @Sendable (@escaping Completion) -> Void
-    private let waiting = Mutex<[Completion]>([])
+    /// The requests for the next report; `nil` while none is being made.
+    private let waiting: Mutex<[Completion]?> = Mutex(nil)
 
     init(_ source: @escaping @Sendable (@escaping Completion) -> Void) { self.source = source }
 
     func ask(_ completion: @escaping Completion) {
         let isFirst = waiting.withLock { waiting in
-            guard waiting.count < Self.waitingLimit else { return false }
-            waiting.append(completion)
-            return waiting.count == 1
-        }
-        guard isFirst else { return }
-        source { [self] report in
-            let completions = waiting.withLock { waiting in
-                defer { waiting = [] }
-                return waiting
+            guard let count = waiting?.count else {
+                waiting = []
+                return true
             }
-            for completion in completions { completion(report) }
+            if count + 1 < Self.waitingLimit { waiting?.append(completion) }
+            return false
+        }
+        if isFirst { report(to: [completion]) }
+    }
+
+    private func report(to completions: [Completion]) {
+        source { [self] result in
+            for completion in completions { completion(result) }
+            let next = waiting.withLock { waiting in
+                let next = waiting ?? []
+                waiting = next.isEmpty ? nil : []
+                return next
+            }
+            if !next.isEmpty { report(to: next) }
         }
     }
 }
