@@ -17,6 +17,10 @@ package struct CertificateFacts: Sendable {
     /// The hosts for which the authority would give no certificate.
     package var impossible: [CertificateBody] = []
     package var unshared: [String: SharingObstacle] = [:]
+    /// When the ordered certificates end, in seconds since 1970; `failing` speaks for those.
+    package var orderedExpiries: Set<Int64> = []
+    /// The hosts that no file covers, at a gateway with TLS that orders nothing.
+    package var plainHosts: [String] = []
     package var storeFailure: String?
     /// The folders of `--public-cert` that give no certificate.
     package var emptyFolders: [String] = []
@@ -36,7 +40,7 @@ struct CertificateRules {
         facts = node.certificates
     }
 
-    var all: [FindingBody] { failing + impossible + unstored + unshared + files }
+    var all: [FindingBody] { failing + impossible + unstored + unshared + files + plain }
 
     var unchecked: [String] {
         facts.awaited.isEmpty
@@ -54,13 +58,16 @@ struct CertificateRules {
             let first = rows[0]
             let hosts = rows.map(\.host).inWords
             let trouble = first.isValid ? "cannot renew the" : "has no valid"
+            let place =
+                first.failedBy.flatMap { $0 == name ? nil : " the order of \($0) failed:" } ?? ""
             return FindingBody(
                 .certificateFailing,
                 as: first.isValid ? .warning : .error,
                 of: name,
                 about: first.host,
                 since: first.failingSince.flatMap(Timestamp.unixMilliseconds(rfc3339:)),
-                "\(name) \(trouble) certificate for \(hosts): \(first.error ?? "")".asSentence,
+                "\(name) \(trouble) certificate for \(hosts):\(place) \(first.error ?? "")"
+                    .asSentence,
                 advice: first.advice ?? "",
                 evidence: [
                     first.testFailure.map { "A gateway's own test failed: \($0)".asSentence },
@@ -103,7 +110,10 @@ struct CertificateRules {
             let (reason, advice) =
                 switch obstacle {
                 case .noKey:
-                    ("the cluster has no key", "Give all nodes a key: pingctl keys generate.")
+                    (
+                        "the cluster has no key",
+                        "Restart all nodes with the same --keyring or --key."
+                    )
                 case .otherAuthority:
                     ("the authority differs", "Give all gateways the same public-acme-directory.")
                 case .otherSecret:
@@ -121,6 +131,22 @@ struct CertificateRules {
                 advice: advice
             )
         }
+    }
+
+    /// A note, since a site may be meant for plain HTTP alone.
+    private var plain: [FindingBody] {
+        guard let first = facts.plainHosts.first else { return [] }
+        return [
+            FindingBody(
+                .certificateFiles,
+                as: .note,
+                of: name,
+                about: first,
+                "\(name) has no certificate for \(facts.plainHosts.inWords), so only plain HTTP "
+                    + "works.",
+                advice: "Set public-acme, or add a certificate's file to public-cert; then reload."
+            )
+        ]
     }
 
     private var files: [FindingBody] {

@@ -37,6 +37,8 @@ package struct CertificateBody: APIBody {
     /// The live gateways that have this certificate; `nil` for a file, since that is not known.
     package var gateways: [String]?
     package var error: String?
+    /// The gateway whose order has had that error.
+    package var failedBy: String?
     package var failingSince: String?
     /// Why a gateway could not fetch a challenge before the last order.
     package var testFailure: String?

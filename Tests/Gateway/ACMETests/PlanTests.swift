@@ -78,6 +78,17 @@ import Testing
         #expect(orders.count == 5)
     }
 
+    @Test func `a reload ends the pause after any number of failures without a validation`() {
+        var history = OrderHistory()
+        for now in Self.start..<Self.start + 9 {
+            history.begin(testFailure: nil, at: now)
+            history.fail(OrderFailure(.account, ""), expiry: nil, at: now)
+            #expect(history.nextOrder >= now + 60)
+            history.hurry(at: now)
+            #expect(history.nextOrder == now)
+        }
+    }
+
     @Test func `nothing ends the pause that the authority has asked for`() throws {
         var failure = OrderFailure(.rateLimited, "")
         failure.retryAfter = 2 * Self.day

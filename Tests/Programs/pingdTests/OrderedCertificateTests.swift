@@ -111,6 +111,43 @@ import Testing
         #expect(try second.ask("GET /metrics").body.contains("\npingd_acme_hosts_failing 1\n"))
     }
 
+    @Test func `a comment is no part of the secret, and a corrected secret brings the certificate`()
+        throws
+    {
+        let (plain, other) = (
+            try TemporaryFile("0123456789abcdef"), try TemporaryFile("fedcba9876543210")
+        )
+        let first = try NodeProcess(
+            "first",
+            options(data(with: pem("DNS:a.test"))) + key + [
+                "--public-acme-secret-file", plain.path,
+            ]
+        )
+        let second = try NodeProcess(
+            "second",
+            options(data()) + key + [
+                "--public-acme-secret-file", other.path, "--join", first.address,
+            ]
+        )
+        try expectStatus(of: second, "the secret differs")
+        try Data("\u{FEFF} 0123456789abcdef\t# of 2026\r\n".utf8).write(
+            to: URL(filePath: other.path)
+        )
+        second.program.send(signal: SIGHUP)
+        try eventually { try rows(second).first?.isValid == true }
+    }
+
+    @Test func `a file that is taken away serves until an order succeeds`() throws {
+        let files = try Temporary.folder()
+        try Data(pem("DNS:a.test").utf8).write(to: files.appending(path: "a.pem"))
+        let node = try NodeProcess("n", options(data()) + ["--public-cert", files.path])
+        try eventually { try rows(node).first?.source == "file" }
+        try FileManager.default.removeItem(at: files.appending(path: "a.pem"))
+        node.program.send(signal: SIGHUP)
+        try expectStatus(of: node, "n cannot renew the certificate for a.test")
+        #expect(try rows(node).first?.isValid == true && rows(node).first?.failedBy == "n")
+    }
+
     @Test func `an untrusted certificate does not replace a trusted one`() throws {
         let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + key)
         let forged = try pem("DNS:a.test", by: CertificateAuthority(name: "forger", days: 90))
@@ -127,7 +164,7 @@ import Testing
     @Test func `a certificate with further names is not used`() throws {
         let node = try NodeProcess("n", options(data(with: pem("DNS:a.test,DNS:b.test"))))
         try eventually { node.program.errors.text.contains("not for a.test alone") }
-        #expect(try rows(node).first?.state == "missing")
+        try eventually { try rows(node).first?.state == "missing" }
     }
 
     @Test func `files come first, and the hosts that get no order are named`() throws {

@@ -24,7 +24,7 @@ package struct OrderHistory: Codable, Equatable, Sendable {
     package private(set) var failingSince: Int64?
     /// Why the last test could not fetch a challenge; `nil` if it could.
     package private(set) var testFailure: String?
-    /// When the latest unsuccessful orders began.
+    /// When the latest orders began that may have failed their validation.
     private var starts: [Int64] = []
     /// When certificates may have been issued that were lost, or were replaced early.
     private var wasted: [Int64] = []
@@ -67,6 +67,7 @@ package struct OrderHistory: Codable, Equatable, Sendable {
     /// Ends an order; `expiry` is that of the certificate which is to be replaced.
     package mutating func fail(_ failure: OrderFailure, expiry: Int64?, at now: Int64) {
         self.failure = failure
+        if ![.validation, .hostRefused].contains(failure.cause) { _ = starts.popLast() }
         var longest = expiry.flatMap { $0 > now ? max(Self.hour, ($0 - now) / 8) : nil } ?? .max
         // These failures use up no limit, and end without anybody's notice.
         if [.unavailable, .local].contains(failure.cause) { longest = Self.hour }
@@ -104,7 +105,7 @@ package struct OrderHistory: Codable, Equatable, Sendable {
     /// Whether the values of a peer or a file are within all limits.
     package func isPlausible(at now: Int64) -> Bool {
         let times = starts + wasted + [stamp, pausedUntil, refusedUntil, failingSince ?? 0]
-        let texts = [failure?.words, testFailure].compactMap(\.self)
+        let texts = [failure?.words, failure?.gateway, testFailure].compactMap(\.self)
         return (0...1_000_000).contains(failures) && starts.count <= Self.startsPerHour
             && wasted.count <= 5 && times.allSatisfy { $0 >= 0 && $0 <= now + 2 * Self.week }
             && texts.allSatisfy { $0.utf8.count <= OrderFailure.wordsLimit }

@@ -43,7 +43,8 @@ package struct AuthorityDirectory: Equatable, Sendable {
     package let newOrder: String
     /// `nil` if the authority gives no advice on renewals (RFC 9773 §3).
     package let renewalInfo: String?
-    package let needsBinding: Bool
+    /// The kinds of certificates that an order may ask for.
+    package let profiles: [String]
 
     package init(_ response: AuthorityResponse) throws(OrderFailure) {
         guard response.status < 500, response.status != 429 else { throw response.failure }
@@ -57,7 +58,7 @@ package struct AuthorityDirectory: Equatable, Sendable {
         self.newAccount = newAccount
         self.newOrder = newOrder
         renewalInfo = document["renewalInfo"].text
-        needsBinding = document["meta"]["externalAccountRequired"] == .bool(true)
+        profiles = document["meta"]["profiles"].keys
     }
 }
 
@@ -87,7 +88,6 @@ enum Document: Equatable {
     case object([String: Document])
     case array([Document])
     case string(String)
-    case bool(Bool)
     case nothing
 
     init(_ bytes: [UInt8]) {
@@ -108,7 +108,6 @@ enum Document: Equatable {
             while try reader.nextElement() { elements.append(try Document(in: &reader)) }
             self = .array(elements)
         case .string: self = .string(try reader.string())
-        case .bool: self = .bool(try reader.bool())
         default:
             _ = try reader.skip()
             self = .nothing
@@ -120,6 +119,7 @@ enum Document: Equatable {
     }
 
     var elements: [Document] { if case .array(let elements) = self { elements } else { [] } }
+    var keys: [String] { if case .object(let members) = self { members.keys.sorted() } else { [] } }
     var text: String? { if case .string(let text) = self { text } else { nil } }
     var time: Int64? { text.flatMap(Timestamp.unixMilliseconds(rfc3339:)).map { $0 / 1_000 } }
     var problemType: String? { self["type"].text?.parts(separatedBy: ":").last }

@@ -30,6 +30,8 @@ package struct OrderFailure: Error, Codable, Equatable, Sendable {
     package let words: String
     /// The seconds that the authority wants to be left alone.
     package var retryAfter: Int64?
+    /// The gateway that has made the order.
+    package var gateway: String?
 
     package init(_ cause: Cause, _ words: String) {
         self.cause = cause

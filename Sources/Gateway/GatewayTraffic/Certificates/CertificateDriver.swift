@@ -97,11 +97,18 @@ package final class CertificateDriver: Sendable {
             }
         }
         let now = WallClock.seconds
+        let files = sites.given.certificates
         progress.withLock { progress in
             progress.authority = nil
             state.change { table in
                 let known = table.hosts.keys.filter(wanted.contains)
-                table.adopt(published.acme, wanted: wanted, stored: stored, at: now)
+                table.adopt(
+                    published.acme,
+                    wanted: wanted,
+                    stored: stored,
+                    formerFiles: files,
+                    at: now
+                )
                 // The operator may have mended the cause of a failure.
                 for host in known { table.changeHistory(of: host) { $0.hurry(at: now) } }
                 sites.adopt(published, ordered: table.identities)
@@ -166,7 +173,8 @@ package final class CertificateDriver: Sendable {
             beginSaving(&progress, table, at: now)
             if exchange(&table.hasNewCertificates, with: false) { sites.show(table.identities) }
             progress.facts = table.facts(at: now)
-            return table.peers.awaited.isEmpty ? min(max(1, next - now), 30) : 1
+            let isWaiting = !table.peers.awaited.isEmpty || !table.unsaved.isEmpty
+            return isWaiting ? 1 : min(max(1, next - now), 30)
         }
     }
 
@@ -313,7 +321,6 @@ package final class CertificateDriver: Sendable {
             var next: Int64 = 0
             do throws(OrderFailure) {
                 for host in hosts { try await state.save(host) }
-                state.change { $0.storeFailure = nil }
             } catch {
                 next = WallClock.seconds + 10
             }

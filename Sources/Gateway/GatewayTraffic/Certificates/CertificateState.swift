@@ -55,6 +55,7 @@ final class CertificateState: Sendable {
         change(isQuiet: true) { _ = $0.unsaved.remove(host) }
         do throws(OrderFailure) {
             try await store?.save(host) { [self] in read { $0.file(of: host) } }
+            change(isQuiet: true) { if $0.unsaved.isEmpty { $0.storeFailure = nil } }
         } catch {
             change(isQuiet: true) {
                 $0.unsaved.insert(host)

@@ -17,11 +17,15 @@ struct CertificateTable: Sendable {
     struct Host: Sendable {
         let wantedSince: Int64
         var certificate: HeldCertificate?
+        /// That of a file which a reload has taken away; it serves until there is another.
+        var former: ServerIdentity?
         /// The fingerprints of the offered certificates that were not taken, by gateway.
         var refused: [String: String] = [:]
         /// Whether the authority is being asked for advice, or the challenge is being tested.
         var isBusy: Bool = false
         var lastTest: Int64 = 0
+
+        var shown: ServerIdentity? { certificate?.identity ?? former }
     }
 
     let name: String
@@ -47,7 +51,7 @@ struct CertificateTable: Sendable {
     }
 
     var identities: [ServerIdentity] {
-        hosts.sorted { $0.key < $1.key }.compactMap(\.value.certificate?.identity)
+        hosts.sorted { $0.key < $1.key }.compactMap(\.value.shown)
     }
 
     // MARK: Changes
@@ -57,10 +61,11 @@ struct CertificateTable: Sendable {
         _ next: ACMESettings?,
         wanted: Set<String>,
         stored: [String: (stored: CertificateStore.Host, certificate: HeldCertificate?)],
+        formerFiles: HostCertificates,
         at now: Int64
     ) {
         let isOtherAuthority = next?.directory != settings?.directory
-        if next?.secrets != settings?.secrets { peers.forgetAbsent() }
+        if isOtherAuthority || next?.secrets != settings?.secrets { peers.reset(at: now) }
         settings = next
         hasNewCertificates = true
         for host in hosts.keys where !wanted.contains(host) {
@@ -71,6 +76,7 @@ struct CertificateTable: Sendable {
             var history = isOtherAuthority ? OrderHistory() : reports.own[host]?.history
             if hosts[host] == nil {
                 hosts[host] = Host(wantedSince: now, certificate: stored[host]?.certificate)
+                hosts[host]?.former = formerFiles.shown(for: host, at: now)
                 if let file = stored[host]?.stored, file.authority == next?.directory,
                     file.history.isPlausible(at: now)
                 {

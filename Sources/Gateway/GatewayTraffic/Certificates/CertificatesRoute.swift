@@ -73,7 +73,11 @@ extension CertificateFacts {
     mutating func add(filesOf settings: PublicSettings) {
         duplicates = settings.certificates.duplicates
         emptyFolders = settings.emptyCertificateFolders
-        guard let acme = settings.acme else { return }
+        guard let acme = settings.acme else {
+            guard settings.identity != nil else { return }
+            plainHosts = settings.hosts.filter { !settings.requiresTLS($0) }.sorted()
+            return
+        }
         impossible = settings.hosts.filter { acme.obstacle(for: $0) != nil }.sorted()
             .filter { !settings.certificates.cover($0) }.map { settings.row(of: $0, at: 0) }
     }
@@ -86,7 +90,7 @@ extension CertificateTable {
 
     /// The hosts without a valid certificate.
     func uncovered(at now: Int64) -> [String] {
-        hosts.filter { $1.certificate?.isValid(at: now) != true }.map(\.key)
+        hosts.filter { $1.shown?.validity.until ?? 0 <= now }.map(\.key)
     }
 
     func facts(at now: Int64) -> CertificateFacts {
@@ -94,6 +98,7 @@ extension CertificateTable {
         let sharing = peers.sharing
         facts.failing = hosts.keys.filter { renewal(of: $0) ?? 0 <= now }.sorted()
             .compactMap { row(of: $0, among: sharing, at: now) }.filter { $0.error != nil }
+        facts.orderedExpiries = Set(hosts.values.compactMap(\.shown?.expiry))
         facts.storeFailure = storeFailure?.words
         for (peer, obstacle) in peers.obstacles {
             let isKnown = obstacle == .noKey || obstacle == .otherAuthority
@@ -112,7 +117,7 @@ extension CertificateTable {
         guard let state = hosts[host] else { return nil }
         let plan = plan(for: host, among: sharing)
         let history = plan.history
-        var row = CertificateBody(host, .acme, state.certificate?.identity, at: now)
+        var row = CertificateBody(host, .acme, state.shown, at: now)
         row.gateways = plan.holders
         let action = plan.action(renewal: renewal(of: host), at: now)
         switch action {
@@ -128,7 +133,12 @@ extension CertificateTable {
         // Each order begins as an interrupted one.
         if let failure = history.failure, failure.cause != .interrupted || row.orderedBy == nil {
             row.error = OrderFailure.printable(failure.words)
+            row.failedBy = failure.gateway.map(OrderFailure.printable)
             row.advice = failure.cause.advice
+            if failure.cause == .validation, peers.obstacles.values.contains(.otherSecret) {
+                row.advice =
+                    "Give all gateways of the host the same public-acme-secret-file, and reload."
+            }
             row.failingSince = history.failingSince.map(CertificateBody.text)
         } else if now - due > time {
             (row.error, row.advice) = reason(ofWaitFor: action, at: now)
@@ -165,7 +175,7 @@ extension OrderFailure.Cause {
         switch self {
         case .validation:
             "Check that all addresses of the host in DNS lead to port 80 of a gateway with "
-                + "public-acme. A reload then orders again."
+                + "public-acme. A reload then orders again, up to four times an hour."
         case .rateLimited: "Wait; pingd orders again when the authority allows it."
         case .hostRefused: "Check the host's name and its CAA records, or use public-cert for it."
         case .account: "Check public-acme and public-acme-eab-file, and reload."

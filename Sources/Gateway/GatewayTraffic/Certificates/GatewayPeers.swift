@@ -95,8 +95,13 @@ struct GatewayPeers: Sendable {
 
     mutating func endExchange(with name: String) { peers[name]?.isCalled = false }
 
-    /// A new secret may be meant to lock a gateway out.
-    mutating func forgetAbsent() { absent = [:] }
+    /// Asks all gateways again, after a change of the secret or the authority.
+    ///
+    /// It forgets the absent ones, because a new secret may be meant to lock one out.
+    mutating func reset(at now: Int64) {
+        absent = [:]
+        peers = peers.mapValues { Peer(tag: $0.tag, awaitedSince: now, firstSeen: $0.firstSeen) }
+    }
 
     /// The account of the gateway that owns a host among those that cannot tell their challenges.
     ///

@@ -33,6 +33,9 @@ struct OrderRun: Sendable {
         var hasBegun = false
         do throws(OrderFailure) {
             let directory = try await authority.directory()
+            if let profile = authority.settings.profile, !directory.profiles.contains(profile) {
+                throw OrderFailure(.malformed, "the authority offers no profile \(profile)")
+            }
             await begin(testFailure: test.failure(at: host))
             hasBegun = true
             state.change { $0.account?.budget.spend(at: WallClock.seconds) }
@@ -155,6 +158,8 @@ struct OrderRun: Sendable {
     }
 
     private func fail(_ failure: OrderFailure) {
+        var failure = failure
+        failure.gateway = OrderFailure.printable(state.read(\.name))
         let expiry = state.read { $0.current(host)?.summary.until }
         changeHistory { $0.fail(failure, expiry: expiry, at: $1) }
         sharing.logger.warning(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTP1
@@ -32,9 +33,8 @@ package final class PublicRoute: Sendable {
     /// What the rules are made of.
     private struct Sources: Sendable {
         var given: PublicSettings = PublicSettings()
+        var givenAt: Instant = MonotonicClock.now
         var ordered: [ServerIdentity] = []
-        /// The certificates of former files, which serve on until their hosts have ordered ones.
-        var former: [ServerIdentity] = []
         var servers: [Server] = []
     }
 
@@ -60,6 +60,8 @@ package final class PublicRoute: Sendable {
     package var settings: PublicSettings { rules.withLock { $0 }.settings }
     /// The same with only the certificates of files.
     var given: PublicSettings { sources.withLock(\.given) }
+    /// The time of the start, or of the last reload.
+    var givenAt: Instant { sources.withLock(\.givenAt) }
 
     package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
         rules.withLock { $0 }.settings.balancers.contains(peer)
@@ -80,13 +82,8 @@ package final class PublicRoute: Sendable {
         sources.withLock { sources in
             body(&sources)
             var settings = sources.given
-            let missing = settings.orderedHosts.subtracting(sources.ordered.flatMap(\.hosts))
-            sources.former.removeAll { identity in
-                let names = HostCertificates([identity])
-                return !missing.contains(where: names.cover)
-            }
             if settings.acme != nil {
-                let all = settings.certificates.all + sources.ordered + sources.former
+                let all = settings.certificates.all + sources.ordered
                 settings.certificates = HostCertificates(all)
                 settings.identity = try? ServerIdentity(choosingAmong: settings.certificates)
             }
@@ -101,8 +98,8 @@ package final class PublicRoute: Sendable {
 
     func adopt(_ settings: PublicSettings, ordered: [ServerIdentity]) {
         change { sources in
-            sources.former += sources.given.certificates.all
             sources.given = settings
+            sources.givenAt = MonotonicClock.now
             sources.ordered = ordered
         }
         visitors.adopt(settings)

@@ -40,7 +40,7 @@ struct CertificatesCommand: NodeCommand {
         guard !rows.isEmpty else {
             let gateway = answer.body.gateways.first.map(ShellWord.quoted) ?? "NAME"
             console.complain(
-                "this node publishes no site over TLS; ask a gateway: pingctl certificates --node "
+                "that node publishes no site over TLS; ask a gateway: pingctl certificates --node "
                     + gateway
             )
             return .done
@@ -75,7 +75,8 @@ struct CertificatesCommand: NodeCommand {
         for row in rows {
             guard let advice = row.advice else { continue }
             paragraphs.addEmptyLine()
-            paragraphs.add("\(row.host): \(row.error ?? "no file has its certificate")")
+            let subject = row.host + (row.failedBy.map { ", ordered by \($0)" } ?? "")
+            paragraphs.add("\(subject): \(row.error ?? "no file has its certificate")")
             if let failure = row.testFailure { paragraphs.add(failure, behind: "  test  ") }
             paragraphs.add(advice, behind: "  next  ")
         }

@@ -38,7 +38,7 @@ struct ConnectionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Name of another member to ask, through the node. For status, members, history, self, "
-                + "metrics, owner, reachability and rtt.",
+                + "metrics, owner, reachability, rtt and certificates.",
             valueName: "name"
         ),
         completion: MemberNames.completion

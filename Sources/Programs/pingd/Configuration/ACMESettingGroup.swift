@@ -90,11 +90,16 @@ enum ACMESettingGroup: SettingGroup {
         return secrets
     }
 
-    /// The lines of a file that are neither empty nor comments.
+    /// The lines of a file, without comments and empty ones.
     private static func lines(of path: String) throws(SettingError) -> [String] {
         let file = try readSecrets(path, limitBytes: fileLimit)
-        return String(decoding: file.bytes, as: UTF8.self).textLines.map(\.trimmed)
-            .filter { !$0.isEmpty && !$0.hasPrefix("#") }
+        return String(decoding: file.bytes, as: UTF8.self).textLines
+            .map {
+                $0.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(
+                    separator: " "
+                )
+            }
+            .filter { !$0.isEmpty }
     }
 }
 
@@ -138,7 +143,13 @@ extension Configuration {
                 dataDirectory: dataDirectory
             )
         } catch {
-            throw failure(of: "public-acme-ca", error.description, ofTarget: true)
+            let sentence =
+                if case .noAuthority(let file) = error {
+                    CertificateError.noCertificate(file).description
+                } else {
+                    error.description
+                }
+            throw failure(of: "public-acme-ca", sentence, ofTarget: true)
         }
         let host = ACMESettings.host(ofDirectory: url) ?? ""
         settings.isPublic =
