@@ -3230,6 +3230,36 @@ paths:
         '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /services/{name}/retire:
+    post:
+      operationId: retireService
+      summary: Stop missing a service whose instance has crashed at this node
+      description: >-
+        Ends the findings `instance-expired` and `service-crashing` of this node for the service. A
+        published site or a forward still expects it.
+      tags: [node]
+      parameters:
+        - $ref: '#/components/parameters/ServiceName'
+      responses:
+        '200':
+          description: The node remembers no loss of the service any more.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [service, retired]
+                properties:
+                  service: { type: string }
+                  retired:
+                    type: boolean
+                    description: False if the node was missing no instance of it.
+              example: { service: api, retired: true }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /services/{name}/proxy/{path}:
     parameters:
       - $ref: '#/components/parameters/ServiceName'
@@ -5636,6 +5666,7 @@ components:
         error:
           type: string
           description: Why no certificate could be got or renewed, in the authority's words if it has any.
+        failedBy: { type: string, description: The gateway whose order has had that error. }
         failingSince: { type: string, format: date-time }
         testFailure:
           type: string

@@ -194,7 +194,7 @@ tests:
           - exp_labels: { severity: critical, job: pingd, service: api }
             exp_annotations:
               summary: The service api has no healthy instance
-              description: Its requests get 503. pingctl services shows the reason of each instance.
+              description: Its requests get 503. pingctl doctor and pingctl services show why.
 
   - name: failing requests, flaps and lost lines are alerts, and a rare error is not
     interval: 1m
@@ -223,6 +223,12 @@ tests:
         values: '0x5 9x4'
       - series: 'pingd_reload_failed{job="pingd",instance="a"}'
         values: '1x10'
+      - series: 'pingd_service_missing{job="pingd",instance="a",service="shop"}'
+        values: '0x3 1x7'
+      - series: 'pingd_service_crashes{job="pingd",instance="a",service="shop"}'
+        values: '0 1 2 3x7'
+      - series: 'pingd_service_crashes{job="pingd",instance="a",service="api"}'
+        values: '0 1 2x8'
       - series: 'pingd_acme_hosts_failing{job="pingd",instance="a"}'
         values: '1x10'
       - series: 'pingd_consumers_stuck{job="pingd",instance="a"}'
@@ -237,20 +243,27 @@ tests:
           - { labels: '{alertname="PingdAccessLogLosesLines"}', value: 1 }
           - { labels: '{alertname="PingdReloadFailed"}', value: 1 }
           - { labels: '{alertname="PingdCertificateFails"}', value: 1 }
+          - { labels: '{alertname="PingdServiceDown",service="shop"}', value: 1 }
+          - { labels: '{alertname="PingdServiceCrashes",service="shop"}', value: 1 }
           - { labels: '{alertname="PingdConsumerStuck"}', value: 1 }
 
   - name: messages without a reader pile up, and those with one do not
     interval: 5m
     input_series:
       - series: 'pingd_inbox_owed_messages{job="pingd",instance="deserted"}'
-        values: '0+1x15'
+        values: '2 0 2 0 0+1x15'
+      - series: 'pingd_inbox_owed_messages{job="pingd",instance="standing"}'
+        values: '0x3 500x15'
       - series: 'pingd_inbox_owed_messages{job="pingd",instance="read"}'
-        values: '0+1x7 0+1x7'
+        values: '2 0 2 0 1+1x7 1+1x7'
+      - series: 'pingd_inbox_owed_messages{job="pingd",instance="new"}'
+        values: '_x12 500x7'
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="PingdMessagesPileUp",alertstate="firing"})
-        eval_time: 75m
+        eval_time: 90m
         exp_samples:
           - { labels: '{instance="deserted"}', value: 1 }
+          - { labels: '{instance="standing"}', value: 1 }
 
   - name: each fault of a queue is one alert; a short backlog, a handover and a restart are none
     interval: 1m

@@ -271,8 +271,11 @@ groups:
             A consumer has stopped, or keeps failing at its messages. pingctl status names it.
 
       - alert: PingdMessagesPileUp
-        expr: delta(pingd_inbox_owed_messages[2h]) > 0 and resets(pingd_inbox_owed_messages[2h]) == 0
-        for: 1h
+        # The last part keeps a node that has just started from counting as an hour.
+        expr: >-
+          min_over_time(pingd_inbox_owed_messages[1h]) > 0
+          and resets(pingd_inbox_owed_messages[1h]) == 0
+          and pingd_inbox_owed_messages offset 1h > 0
         labels: { severity: warning }
         annotations:
           summary: Messages pile up at {{ $labels.instance }}
@@ -462,12 +465,20 @@ groups:
           count by (job, service) (
             pingd_service_instances{health="healthy"} == 0
             and ignoring (health) pingd_service_instances{health!~"healthy|left"}
+            or pingd_service_missing > 0
           )
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "The service {{ $labels.service }} has no healthy instance"
-          description: Its requests get 503. pingctl services shows the reason of each instance.
+          description: Its requests get 503. pingctl doctor and pingctl services show why.
+
+      - alert: PingdServiceCrashes
+        expr: pingd_service_crashes >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.service }} has crashed {{ $value }} times at {{ $labels.instance }} in 10 minutes"
+          description: Read the application's log there.
 
       - alert: PingdRequestsFail
         # Longer than the range, so that one error at a quiet service is no alert.

@@ -124,7 +124,7 @@ extension [FindingBody] {
     }
 
     /// The most severe first, otherwise in the same order.
-    var bySeverity: [FindingBody] {
+    package var bySeverity: [FindingBody] {
         filter(\.isError) + filter { !$0.isError && !$0.isNote } + filter(\.isNote)
     }
 }

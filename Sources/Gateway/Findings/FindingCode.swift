@@ -36,6 +36,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
     // MARK: Services
 
     case serviceDown = "service-down"
+    case serviceMissing = "service-missing"
+    case serviceCrashing = "service-crashing"
     case instanceFailing = "instance-failing"
     case instanceFlapping = "instance-flapping"
     case instanceExpired = "instance-expired"
@@ -193,6 +195,8 @@ extension FindingCode {
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
+        case .serviceMissing: Row(.error)
+        case .serviceCrashing: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -68,6 +68,7 @@ package struct NodeFacts: Sendable {
     /// `nil` for a node without a journal.
     package var storage: StorageFacts?
     package var traffic: TrafficFacts = TrafficFacts()
+    package var expectations: [ServiceExpectation] = []
 
     package init(name: String) { self.name = name }
 

@@ -26,7 +26,8 @@ enum NodeRules {
 
     /// What the node cannot know at the moment, a sentence each.
     static func unchecked(_ node: NodeFacts) -> [String] {
-        var gaps: [String] = CertificateRules(node).unchecked
+        var gaps: [String] =
+            CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
         if node.standing == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
         // In its first seconds, a node that others reject has no finding yet.
         let isEarly: Bool = node.standing == .searching && node.uptime <= joinTime
@@ -263,8 +264,7 @@ enum NodeRules {
                     : "The TLS certificate of \(node.name) expires in "
                         + (days == 0 ? "less than a day." : days == 1 ? "1 day." : "\(days) days."),
                 advice: "Renew the file of --http-tls-cert or --public-cert with its intermediate "
-                    + "certificates, then reload: systemctl reload pingd. pingctl certificates "
-                    + "shows those of the sites."
+                    + "certificates, then reload: systemctl reload pingd."
             )
         ]
     }

@@ -33,8 +33,6 @@ package struct TrafficFacts: Sendable {
     /// By the name of the service.
     package var failures: [String: [Failures]] = [:]
     package var flaps: [Flap] = []
-    /// The ids of own instances whose registration has expired, by service.
-    package var expired: [String: String] = [:]
     /// Why own standbys fail their checks, by service.
     package var standbys: [String: String] = [:]
 
@@ -57,10 +55,9 @@ struct TrafficRules {
     var own: [FindingBody] {
         let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
-        let lost: [FindingBody] =
-            node.traffic.expired.sorted { $0.key < $1.key }.map(expired)
-            + node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
-        return first(failing) + first(flaps.map(flapping)) + first(lost)
+        let standbys = node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
+        let kinds = ExpectationRules(node: node).kinds + [failing, flaps.map(flapping), standbys]
+        return kinds.flatMap(first)
     }
 
     /// The flapping instances of those members that have not reported any themselves.
@@ -84,7 +81,9 @@ struct TrafficRules {
         let isOutage: Bool = all.contains {
             $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
         }
-        let isDown: Bool = all.contains { $0.codes.contains("no-healthy-instance") }
+        let isDown: Bool =
+            all.contains { $0.codes.contains("no-healthy-instance") }
+            || node.expectations.contains { $0.service == service && $0.isMissing }
         var seen: Set<String> = []
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
         let shown: ArraySlice<String> = reasons.prefix(Self.shownReasons)
@@ -94,7 +93,7 @@ struct TrafficRules {
         }
         return FindingBody(
             .requestsFailing,
-            // `service-down` is the error then, and should come first.
+            // `service-down` or `service-missing` is the error then, and should come first.
             as: isOutage && !isDown ? .error : .warning,
             of: node.name,
             about: service,
@@ -132,17 +131,6 @@ struct TrafficRules {
         } else {
             "Read the application's log; pingctl services \(service) compares the instances."
         }
-    }
-
-    private func expired(_ service: String, _ id: String) -> FindingBody {
-        FindingBody(
-            .instanceExpired,
-            of: node.name,
-            about: service,
-            "The service \(service) has lost its instance \(id) at \(node.name): it has "
-                + "crashed, or its registration was not renewed.",
-            advice: "Read its log, and start it again."
-        )
     }
 
     private func standby(_ service: String, _ reason: String) -> FindingBody {

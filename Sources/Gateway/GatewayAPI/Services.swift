@@ -126,3 +126,15 @@ package struct ServiceEventBody: APIBody {
         self.instance = instance
     }
 }
+
+/// The answer to `POST /services/{name}/retire`.
+package struct RetirementBody: APIBody {
+    package var service: String
+    /// Whether the node had remembered a lost instance of it.
+    package var retired: Bool
+
+    package init(service: String, retired: Bool) {
+        self.service = service
+        self.retired = retired
+    }
+}

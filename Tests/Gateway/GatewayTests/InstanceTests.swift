@@ -220,7 +220,9 @@ extension Station {
         let late = MonotonicClock.now + .seconds(3_000)
         #expect(services.table.unrenewed(at: late).isEmpty)
         version.respond(with: 500)
-        try eventually { services.table.unrenewed(at: late) == ["api": "a"] }
+        try eventually {
+            services.table.unrenewed(at: late).map { "\($0)/\($1.text)" } == ["api/a"]
+        }
         #expect(services.expired.isEmpty)
     }
 

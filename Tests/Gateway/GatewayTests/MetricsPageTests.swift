@@ -61,7 +61,8 @@ import Testing
         async throws
     {
         let endings = ["refused_total", "ended_total", "_timestamp_seconds", "service_instances"]
-        let ofUse = #/pingd_(service|instance)_(requests|errors|response|flaps)|_job_queue_/#
+        let ofUse =
+            #/_(service|instance)_(requests|errors|response|flaps|missing|crashes)|_job_queue_/#
         for family in try await Self.page().families.filter({ !$0.name.contains(ofUse) })
         where !endings.contains(where: family.name.hasSuffix) && !family.name.contains("_observer_")
         {

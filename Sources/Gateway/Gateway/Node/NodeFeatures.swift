@@ -33,6 +33,7 @@ final class NodeFeatures: Sendable {
     let localServices: LocalServices
     let traffic: ServiceTraffic
     let forwarder: Forwarder
+    private let expected: ExpectedServices
     let keys: ClusterKeys
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
@@ -99,6 +100,7 @@ final class NodeFeatures: Sendable {
             version: settings.version,
             logger: logger
         )
+        expected = ExpectedServices(sites: sites, forwarder: forwarder)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
@@ -142,6 +144,7 @@ final class NodeFeatures: Sendable {
             counts: counts,
             monitor: monitor,
             services: localServices,
+            expected: expected,
             certificates: certificates,
             settings
         )
@@ -159,6 +162,7 @@ final class NodeFeatures: Sendable {
         proxyRoute.add(to: &routes, hosts: admission)
         DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
         InstancesRoute(roster: access.roster, services: localServices).add(to: &routes)
+        expected.add(to: &routes)
         trafficRoute.add(to: &routes)
         CertificatesRoute(certificates).add(to: &routes)
         own.add(to: &routes)
@@ -171,7 +175,8 @@ final class NodeFeatures: Sendable {
             registry: parts.metrics,
             version: settings.version,
             monitor: monitor,
-            queues: queues.watch
+            queues: queues.watch,
+            expected: expected
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)

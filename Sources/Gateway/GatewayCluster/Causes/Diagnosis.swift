@@ -157,7 +157,8 @@ extension MemberCause {
             return "Forward \(place.port) of \(host) to \(place.member), for TCP and UDP."
         }
         return "Start \(place.member) with --advertise and an address that all members can reach, "
-            + "such as \(host)."
+            + "such as \(host). If that is a router with NAT, have it forward \(place.port) to "
+            + "\(place.member) too, for TCP and UDP."
     }
 
     private static func renaming(

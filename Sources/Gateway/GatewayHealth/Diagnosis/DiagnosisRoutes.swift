@@ -27,6 +27,7 @@ package struct DiagnosisRoutes: Sendable {
         counts: NamedCounts,
         monitor: RequestMonitor,
         services: LocalServices,
+        expected: ExpectedServices,
         certificates: CertificateDriver,
         _ settings: GatewaySettings
     ) {
@@ -44,6 +45,7 @@ package struct DiagnosisRoutes: Sendable {
             recent: RecentCounts(),
             monitor: monitor,
             services: services,
+            expected: expected,
             certificates: certificates
         )
         trials = TrialExchange(access: access)

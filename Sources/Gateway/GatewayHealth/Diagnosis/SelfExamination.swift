@@ -68,6 +68,7 @@ struct SelfExamination: Sendable {
     let recent: RecentCounts
     let monitor: RequestMonitor
     let services: LocalServices
+    let expected: ExpectedServices
     let certificates: CertificateDriver
 
     func examine() async throws(Problem) -> Result {
@@ -88,12 +89,13 @@ struct SelfExamination: Sendable {
         figures.hasSilentMembers = troubles.contains {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
+        figures.certificates = certificates.facts
         if let expiry = readings.gauges[CountName.certificateExpiry.text],
+            !figures.certificates.orderedExpiries.contains(Int64(clamping: expiry)),
             let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
         {
             figures.certificateTime = .seconds(Int64(clamping: expiry) - now / 1_000)
         }
-        figures.certificates = certificates.facts
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors
         let growth: RecentCounts.Growth = recent.growth(
@@ -102,7 +104,7 @@ struct SelfExamination: Sendable {
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
-        figures.traffic.expired = services.expired
+        figures.expectations = expected.all
         figures.traffic.standbys = services.failingStandbys
         figures.lacksRoomForJobTag = queues.lacksRoomForTag
         async let ownQueues = queues.watch.ownQueues()

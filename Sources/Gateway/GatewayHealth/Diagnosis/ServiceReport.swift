@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayCluster
 import PrometheusText
 import ServiceRouting
@@ -24,6 +25,21 @@ extension ServiceCatalog {
                 let labels = [("service", service.name.text), ("health", health.rawValue)]
                 writer.sample(UInt64(count), LabelText(labels))
             }
+        }
+    }
+}
+
+extension ExpositionWriter {
+    mutating func write(_ expectations: [ServiceExpectation]) {
+        let missing = "1 if a site, a forward or a crash makes this node miss an instance."
+        begin(.gauge("pingd_service_missing", missing))
+        for expected in expectations {
+            sample(UInt64(expected.isMissing ? 1 : 0), LabelText([("service", expected.service)]))
+        }
+        let crashes = "Instances that have crashed or expired at this node in the last 10 min."
+        begin(.gauge("pingd_service_crashes", crashes))
+        for expected in expectations {
+            sample(UInt64(expected.crashes.count), LabelText([("service", expected.service)]))
         }
     }
 }

@@ -47,7 +47,7 @@ package struct ViewExchange: Sendable {
             version: version,
             clock: WallClock.microseconds / 1_000,
             troubles: found.troubles,
-            findings: found.node.findings,
+            findings: found.node.findings.bySeverity,
             refusedReturns: found.refusedReturns,
             hasQueues: found.queues?.isEmpty == false
         )

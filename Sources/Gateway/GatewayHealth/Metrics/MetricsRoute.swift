@@ -30,6 +30,7 @@ package struct MetricsRoute: Sendable {
     let monitor: RequestMonitor
     /// `nil` for an observer.
     let queues: QueueWatch?
+    let expected: ExpectedServices?
 
     package init(
         roster: Roster,
@@ -39,7 +40,8 @@ package struct MetricsRoute: Sendable {
         registry: MetricsRegistry,
         version: String,
         monitor: RequestMonitor = RequestMonitor(),
-        queues: QueueWatch? = nil
+        queues: QueueWatch? = nil,
+        expected: ExpectedServices? = nil
     ) {
         self.roster = roster
         self.access = access
@@ -49,6 +51,7 @@ package struct MetricsRoute: Sendable {
         self.version = version
         self.monitor = monitor
         self.queues = queues
+        self.expected = expected
     }
 
     package func add(to router: inout Router) {
@@ -78,6 +81,7 @@ package struct MetricsRoute: Sendable {
         writeMembers(to: &writer)
         roster.servicesSoFar.write(to: &writer)
         monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
+        writer.write(expected?.all ?? [])
         if queues != nil { QueueMetrics(of: roster.localName, found.queues).write(to: &writer) }
         registry.write(to: &writer)
         writer.write(counts.now(with: found.report))

@@ -55,6 +55,8 @@ package final class Forwarder: Sendable {
         plan.withLock { $0.sockets.values.map { "\($0.listening.address)" } }
     }
 
+    var forwards: [Forward] { plan.withLock { Array($0.sockets.keys) } }
+
     /// Binds the addresses that are new; nothing else changes yet.
     package func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
         let present: Plan = plan.withLock { $0 }

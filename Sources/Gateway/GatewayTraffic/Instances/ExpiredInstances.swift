@@ -3,32 +3,52 @@
 import Determinism
 import ServiceRouting
 
-/// The services that have lost an registered instance, because it crashed or was not renewed.
+/// The services that have lost a registered instance, because it crashed or was not renewed.
 ///
-/// Such an instance is in no list any more, so its loss would otherwise look like health.
+/// Such an instance is in no list any more, so its loss would otherwise look like health. Losses
+/// count by service, because each start has a new id.
 struct ExpiredInstances: Sendable {
     private static let memory: Duration = .seconds(600)
     private static let limit: Int = 64
 
+    /// The last loss of each service that has had no new instance here since.
     private var latest: [ServiceName: (id: InstanceID, at: Instant)] = [:]
+    private var times: [ServiceName: [Instant]] = [:]
 
     /// Ignores a drained instance, and one whose successor has come since its last renewal.
     mutating func note(_ instance: LocalInstance, among others: [LocalInstance], at now: Instant) {
         guard instance.drain == nil, let renewal = instance.registered?.last,
             !others.contains(where: { ($0.registered?.first ?? renewal) > renewal })
         else { return }
-        latest = latest.filter { now < $0.value.at + Self.memory }
-        if latest.count < Self.limit { latest[instance.name.service] = (instance.name.id, now) }
+        let service = instance.name.service
+        latest[service] = (instance.name.id, now)
+        if latest.count > Self.limit, let oldest = latest.min(by: { $0.value.at < $1.value.at }) {
+            latest[oldest.key] = nil
+        }
+        times = recent(at: now)
+        guard times[service] != nil || times.count < Self.limit else { return }
+        times[service] = (times[service, default: []] + [now]).suffix(Self.limit)
     }
 
+    /// A new instance has come; the service's losses still count.
     mutating func forget(_ service: ServiceName) { latest[service] = nil }
 
-    /// The id of the last such instance, by the name of its service.
-    func recent(at now: Instant) -> [String: String] {
-        var ids: [String: String] = [:]
-        for (service, loss) in latest where now < loss.at + Self.memory {
-            ids[service.text] = loss.id.text
-        }
-        return ids
+    /// Returns whether there was a loss to forget.
+    mutating func retire(_ service: ServiceName) -> Bool {
+        times[service] = nil
+        return latest.removeValue(forKey: service) != nil
+    }
+
+    /// Forgets the old losses, except those of services that are still without an instance.
+    mutating func age(to now: Instant, isEmpty: (ServiceName) -> Bool) {
+        latest = latest.filter { now < $1.at + Self.memory || isEmpty($0) }
+    }
+
+    /// The id of the last lost instance of each service.
+    var ids: [ServiceName: InstanceID] { latest.mapValues(\.id) }
+
+    /// The times of the losses in the last ten minutes.
+    func recent(at now: Instant) -> [ServiceName: [Instant]] {
+        times.mapValues { $0.filter { now < $0 + Self.memory } }.filter { !$1.isEmpty }
     }
 }

@@ -11,7 +11,7 @@ struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
     /// What requests need of `services`; a change of a service removes its entry.
     private var choices: [ServiceName: InstanceChoice] = [:]
-    private var expired: ExpiredInstances = ExpiredInstances()
+    var expired: ExpiredInstances = ExpiredInstances()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
@@ -84,7 +84,7 @@ struct InstanceTable: Sendable {
     ///
     /// The doctor reads this before it reads the instances. Without the overlap, an expiry between
     /// the two would show in neither.
-    func unrenewed(at now: Instant) -> [String: String] {
+    func unrenewed(at now: Instant) -> [ServiceName: InstanceID] {
         var lost: ExpiredInstances = expired
         for instance in all {
             guard case .failing = instance.shown, let expiry = instance.expiry,
@@ -92,7 +92,7 @@ struct InstanceTable: Sendable {
             else { continue }
             lost.note(instance, among: instances(of: instance.name.service), at: now)
         }
-        return lost.recent(at: now)
+        return lost.ids
     }
 
     // MARK: Changes

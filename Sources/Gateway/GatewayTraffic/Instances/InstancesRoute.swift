@@ -87,7 +87,7 @@ package struct InstancesRoute: Sendable {
         }
     }
 
-    private static func name(in request: Request) throws(Problem) -> InstanceName {
+    static func service(in request: Request) throws(Problem) -> ServiceName {
         guard let service = ServiceName(request.parameters["name"] ?? "") else {
             throw .invalidRequest(
                 field: "name",
@@ -95,6 +95,11 @@ package struct InstancesRoute: Sendable {
                     + "without a hyphen at either end."
             )
         }
+        return service
+    }
+
+    private static func name(in request: Request) throws(Problem) -> InstanceName {
+        let service = try service(in: request)
         guard let id = InstanceID(request.parameters["id"] ?? "") else {
             throw .invalidRequest(field: "id", reason: "An id must be \(InstanceID.rule).")
         }

@@ -63,8 +63,8 @@ package final class LocalServices: Sendable {
 
     /// The requests that this node relays to its applications.
     package var open: Int { table.all.reduce(0) { $0 + $1.open } }
-    /// The ids of instances that have lately expired without a successor, by service.
-    package var expired: [String: String] { table.unrenewed(at: MonotonicClock.now) }
+    /// The ids of instances that have expired without a successor, by service.
+    var expired: [ServiceName: InstanceID] { table.unrenewed(at: MonotonicClock.now) }
     /// Why a `tcp://` instance with a persistent drain fails its check, by service.
     package var failingStandbys: [String: String] {
         var reasons: [String: String] = [:]
@@ -121,6 +121,11 @@ package final class LocalServices: Sendable {
             try body(&table, factory)
             try commit(table, with: factory.settings, &state)
         }
+    }
+
+    /// Changes what is remembered of lost instances, which no member or journal has to learn.
+    func changeLosses<Value: Sendable>(_ body: (inout ExpiredInstances) -> Value) -> Value {
+        state.withLock { body(&$0.table.expired) }
     }
 
     /// Registers an instance, or renews it; returns whether it is new.

@@ -141,3 +141,45 @@ extension GatewayClient {
         return body
     }
 }
+
+/// `pingctl services retire`: POST /services/{name}/retire.
+struct RetireServiceCommand: NodeCommand {
+    static let configuration = CommandConfiguration(
+        name: "retire",
+        abstract: "Tells the node that a crashed service is no longer needed.",
+        discussion: """
+            A node reports a service whose last instance has crashed there until it has one again. \
+            This ends that finding. A published site or a forward still expects its service. The \
+            exit code is 1 if the node misses no instance of the service.
+
+            EXAMPLES
+              pingctl services retire api
+            """
+    )
+
+    @Argument(help: ArgumentHelp("Name of the service.", valueName: "name"))
+    var name: InstanceArgument
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func validate() throws {
+        guard name.id == nil else {
+            throw ValidationError("write only the service's name, without /ID")
+        }
+    }
+
+    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let target = "/services/\(name)/retire"
+        let answer = try node.askRecent(target, method: "POST", for: RetirementBody.self)
+        session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }
+        guard !answer.body.retired else { return .done }
+        session.console.complain(
+            "this node has lost no instance of \(name); pingctl doctor names the node that has"
+        )
+        return .no
+    }
+}

@@ -22,7 +22,7 @@ struct ServicesCommand: ParsableCommand {
             """,
         subcommands: [
             ListServicesCommand.self, DrainCommand.self, ResumeCommand.self,
-            AddInstanceCommand.self, RemoveInstanceCommand.self,
+            AddInstanceCommand.self, RemoveInstanceCommand.self, RetireServiceCommand.self,
         ],
         defaultSubcommand: ListServicesCommand.self
     )

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import GatewayAPI
+import TestSupport
+import Testing
+
+/// A node judges its services by what should be there, and not only by what is.
+@Suite(.scoped) struct ExpectationTests {
+    private func node(_ options: [String] = []) throws -> NodeProcess {
+        try NodeProcess("n", ["--service-register", "127.0.0.1/32"] + options)
+    }
+
+    private func application() throws -> ScriptedServer {
+        try ScriptedServer { connection, _ in
+            guard (try? connection.head()) != nil else { return }
+            try? connection.send("HTTP/1.1 204 Well\r\n\r\n")
+        }
+    }
+
+    private func status(_ node: NodeProcess) throws -> StatusBody {
+        try JSONDecoder().decode(StatusBody.self, from: Data(node.ask("GET /status").body.utf8))
+    }
+
+    private func findings(_ node: NodeProcess) throws -> [String] {
+        try status(node).findings.map { "\($0.severity) \($0.code) \($0.subject ?? "")" }.sorted()
+    }
+
+    private func pingctl(_ node: NodeProcess, _ words: String...) throws -> Int32 {
+        try TestProgram("pingctl").run(["services"] + words + ["--url", node.url]).status
+    }
+
+    private func hasSeries(_ node: NodeProcess, _ line: String) throws -> Bool {
+        try node.ask("GET /metrics").body.contains("\n\(line)\n")
+    }
+
+    @Test func `a site and a forward without an instance are never well, until one comes`() throws {
+        let server = try application()
+        let node = try node([
+            "--public-listen", TestPort.address(), "--publish", "a.test=web,closed.test=old",
+            "--public-maintenance", "closed.test", "--forward", "\(TestPort.address())=db",
+            "--service", "db=\(server.url)",
+        ])
+        try eventually {
+            #expect(try !status(node).ok)
+            return try findings(node) == ["error service-missing db", "error service-missing web"]
+        }
+        #expect(try node.ask("GET /status").body.contains("of the service db with tcp://"))
+        #expect(try hasSeries(node, #"pingd_service_missing{service="web"} 1"#))
+        #expect(try pingctl(node, "add", "web/one", server.url) == 0)
+        try eventually { try findings(node) == ["error service-missing db"] }
+        #expect(try hasSeries(node, #"pingd_service_missing{service="web"} 0"#))
+    }
+
+    @Test func `crashes count across instances, and an emptied service stays until it is retired`()
+        throws
+    {
+        let server = try application()
+        let node = try node()
+        for life in 0..<4 {
+            #expect(try pingctl(node, "add", "api/i\(life)", server.url) == 0)
+            try eventually {
+                try findings(node) == (life < 3 ? [] : ["warning service-crashing api"])
+            }
+            #expect(try hasSeries(node, #"pingd_service_crashes{service="api"} \#(life)"#))
+            #expect(
+                try node.ask("DELETE /services/api/instances/i\(life)?crashed=true").status == 200
+            )
+        }
+        try eventually { try findings(node).first == "error instance-expired api" }
+        #expect(try hasSeries(node, #"pingd_service_missing{service="api"} 1"#))
+        #expect(try pingctl(node, "retire", "api") == 0 && pingctl(node, "retire", "api") == 1)
+        #expect(try status(node).ok)
+    }
+}
