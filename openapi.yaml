@@ -6192,7 +6192,9 @@ components:
         onOneDisk:
           type: integer
           minimum: 0
-          description: Jobs and dead letters that only one reachable member has.
+          description: >-
+            Jobs and dead letters that only one reachable member is known to have. A member that has
+            restarted must confirm its copies again; while both keepers do, a job counts twice.
         bytes:
           type: integer
           format: int64

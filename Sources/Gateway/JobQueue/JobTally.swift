@@ -5,11 +5,17 @@ package struct JobTally: Equatable, Sendable {
     /// A record, and the size of its payload.
     package typealias Entry = (record: JobRecord, bytes: Int)
 
+    /// Another keeper that has a job's payload, or that the sender still waits for.
+    struct Partner: Equatable, Sendable {
+        let member: String
+        /// See `JobRecord.Copy.run`.
+        let run: UInt64?
+    }
+
     /// The jobs of a queue that have the same primary and the same other disks.
     struct Group: Equatable, Sendable {
         let primary: String
-        /// The other keepers that have the payload, or that the sender still waits for.
-        let partners: [String]
+        let partners: [Partner]
         /// With the dead letters.
         var jobs: Int = 0
         var dead: Int = 0
@@ -76,7 +82,9 @@ extension JobRecord {
         (copy.state != .lacking || copy.ownRun == nil) && job.keepers.contains(copy.member)
     }
 
-    fileprivate var partners: [String] { copies.filter(isPartner).map(\.member) }
+    fileprivate var partners: [JobTally.Partner] {
+        copies.filter(isPartner).map { JobTally.Partner(member: $0.member, run: $0.run) }
+    }
 
     /// Whether both records are living jobs of one group.
     fileprivate func isCounted(like other: JobRecord) -> Bool {
@@ -84,7 +92,7 @@ extension JobRecord {
             && job.isFailing == other.job.isFailing
             && job.queue == other.job.queue && job.primary == other.job.primary
             && copies.elementsEqual(other.copies) {
-                $0.member == $1.member && isPartner($0) == other.isPartner($1)
+                $0.member == $1.member && $0.run == $1.run && isPartner($0) == other.isPartner($1)
             }
     }
 }

@@ -39,11 +39,17 @@ extension JobRequests {
         throws(Table.Failure) -> QueueCount
     {
         var count = QueueCount(queue: queue)
+        let all: [JobTally.Group] = table.tally.queues[queue] ?? []
+        // A primary that has come back with an empty disk does not count its jobs.
+        for group in all where isOnlyHere(group) {
+            let hasRestarted = reachablePartners(of: group).contains { $0.member == group.primary }
+            count.onOneDisk += hasRestarted ? group.jobs : 0
+        }
         for primary in served(table.tally, in: queue, at: now) {
-            let groups = (table.tally.queues[queue] ?? []).filter { group in
+            let groups = all.filter { group in
                 group.primary == primary
                     && (primary == replica.name
-                        || reachablePartners(of: group).allSatisfy { $0 > replica.name })
+                        || reachablePartners(of: group).allSatisfy { $0.member > replica.name })
             }
             guard !groups.isEmpty else { continue }
             let scheduled = groups.reduce(0) { $0 + $1.jobs - $1.dead }
@@ -55,7 +61,7 @@ extension JobRequests {
                 count.dead += group.dead
                 count.failing += group.failing
                 count.bytes += group.bytes
-                count.onOneDisk += reachablePartners(of: group).isEmpty ? group.jobs : 0
+                count.onOneDisk += isOnlyHere(group) ? group.jobs : 0
             }
             if let first = try table.due(in: queue, of: primary, by: now, limit: 1).first {
                 count.oldest = max(count.oldest ?? .zero, now - first.job.due)
@@ -69,12 +75,20 @@ extension JobRequests {
         for group in tally.queues.values.joined() {
             holdings.jobs += group.jobs
             holdings.own += group.primary == replica.name ? group.jobs : 0
-            holdings.onlyHere += reachablePartners(of: group).isEmpty ? group.jobs : 0
+            holdings.onlyHere += isOnlyHere(group) ? group.jobs : 0
         }
         return holdings
     }
 
-    private func reachablePartners(of group: JobTally.Group) -> [String] {
-        group.partners.filter(replica.members.answers)
+    /// A partner that has restarted may have another disk, so its copy counts again only once it
+    /// has confirmed it.
+    private func isOnlyHere(_ group: JobTally.Group) -> Bool {
+        reachablePartners(of: group).allSatisfy { partner in
+            partner.run.map { $0 < replica.members.members[partner.member]?.run ?? 0 } == true
+        }
+    }
+
+    private func reachablePartners(of group: JobTally.Group) -> [JobTally.Partner] {
+        group.partners.filter { replica.members.answers($0.member) }
     }
 }

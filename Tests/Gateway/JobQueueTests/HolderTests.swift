@@ -51,9 +51,15 @@ private final class Holders {
     /// Lets every member that runs see the members, and do what is due.
     func pass(_ time: Duration) {
         now += time
+        for name in showMembers() { step(name, nil) }
+    }
+
+    /// Returns the members that run; none of them has made a call yet.
+    @discardableResult
+    func showMembers() -> [String] {
         let running = holders.keys.sorted().filter { members[$0]?.standing != .away }
         for name in running { holders[name]?.setMembers(members, at: now) }
-        for name in running { step(name, nil) }
+        return running
     }
 
     @discardableResult
@@ -279,6 +285,23 @@ private final class Holders {
         #expect(cluster.leased(cluster.wait(at: 1))?.count == 1)
         cluster.pass(.seconds(60))
         #expect(cluster.count(at: 1)?.onOneDisk == 0)
+    }
+
+    @Test(arguments: [0, 1])
+    func `a holder that has restarted counts as a second disk only once it has said so`(wiped: Int)
+    {
+        let cluster = Holders(3)
+        let jobs = cluster.jobs(2)
+        cluster.add(jobs)
+        cluster.kill(cluster.ranked[wiped])
+        cluster.start(cluster.ranked[wiped])
+        cluster.showMembers()
+        #expect(cluster.disks(with: jobs[0]) == [1 - wiped])
+        #expect(cluster.count(at: 1 - wiped)?.onOneDisk == 2)
+        cluster.pass(.zero)
+        #expect(cluster.disks(with: jobs[0]) == [0, 1])
+        #expect(cluster.count()?.waiting == 2 && cluster.count()?.onOneDisk == 0)
+        #expect(cluster.count(at: 1) == nil)
     }
 
     @Test func `a disk that is started under another name keeps its jobs`() {

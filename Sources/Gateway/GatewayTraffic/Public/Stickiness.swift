@@ -20,7 +20,7 @@ struct StickyCookie: Sendable {
     ]
 
     private let service: ServiceName
-    /// The name with its equals sign. It differs between services, which may share a host.
+    /// The name with its equals sign; it differs between services, which may share a host.
     private let prefix: String
 
     init(of service: ServiceName) {
