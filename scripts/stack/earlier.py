@@ -38,6 +38,7 @@ def adapt(stack: Stack) -> None:
         ["openssl", "req", "-x509", "-nodes", "-days", "90", "-subj", f"/CN={SITE}", "-addext",
          f"subjectAltName=DNS:{SITE}", "-keyout", "-", "-out", trusted], stderr=subprocess.DEVNULL)
     site.write_bytes(trusted.read_bytes() + key)
+    stack.omitted.append("until pingctl certificates; do sleep 5; done")
     shutil.copy(stack.files / "worker.service", stack.files / "queue-worker.service")
     for name, pattern, replacement in CHANGES:
         text, count = re.subn(pattern, replacement, (stack.files / name).read_text())

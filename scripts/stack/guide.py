@@ -57,6 +57,8 @@ class Stack:
         self.credentials = {
             "Authorization": "Bearer " + (self.files / "admin.token").read_text().strip()}
         self.pebble = self.replace_authority(folder)
+        # Commands of the guide that the installed release cannot run.
+        self.omitted: list[str] = []
 
     def replace_authority(self, folder: Path) -> Pebble:
         """Pebble stands for Let's Encrypt, and finds the site at the first web host."""
@@ -77,8 +79,9 @@ class Stack:
     def follow(self, *headings: str) -> None:
         for heading in headings:
             for names, script in blocks(heading):
+                lines = [line for line in script.splitlines() if line not in self.omitted]
                 for name in names:
-                    self.hosts[name].run(script)
+                    self.hosts[name].run("\n".join(lines))
 
     def boot(self) -> None:
         with ThreadPoolExecutor() as pool:
