@@ -14,11 +14,14 @@ extension Node {
     ///
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {
+        // Every thread refuses calls before the node shows that it is not ready.
+        await answer(ifStopped: ()) { node, answer in
+            node.lanes.threads.ask({ $0.calls.refusesCalls = true }) { _ in answer.fulfil(()) }
+        }
         await answer(ifStopped: ()) { node, answer in
             node.readiness.isLeaving = true
             let threads: Gathering<Void> = Gathering { _ in answer.fulfil(()) }
             node.lanes.tellAll { node in
-                node.calls.refusesCalls = true
                 UnfinishedCalls(node.calls.underWay)
                     .wait(on: node.loop, until: node.loop.now + limit, holding: threads)
             }
