@@ -192,7 +192,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
                 "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
-                "ServiceRouting",
+                "ServiceRouting", "Findings",
                 argumentParser,
             ]
         ),

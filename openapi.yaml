@@ -2806,7 +2806,7 @@ paths:
   /traffic:
     get:
       operationId: getTraffic
-      summary: Rate, errors and response times of services and instances
+      summary: Rate, errors and response times of sites, services and instances
       description: >-
         The requests and forwarded connections of the last minute, summed over the members that
         relay them. The node asks up to 128 members for 1 s, and at most once a second. See
@@ -2837,6 +2837,18 @@ paths:
                     type: array
                     description: The members that may have relayed more.
                     items: { type: string }
+                  sites:
+                    type: array
+                    description: The published sites, also those without requests.
+                    items: { $ref: '#/components/schemas/SiteTraffic' }
+                  sitesNotKnown:
+                    type: array
+                    description: Further members that may have sites or requests that `sites` lacks.
+                    items: { type: string }
+                  failures:
+                    type: array
+                    description: Up to ten of the last hour for each service, the newest first.
+                    items: { $ref: '#/components/schemas/FailedRequest' }
               example:
                 services:
                   - { service: api, requests: 600, errors: 0, perSecond: 10.5, p50Ms: 4, p99Ms: 25 }
@@ -3615,13 +3627,18 @@ paths:
   /status:
     get:
       operationId: getStatus
-      summary: Problems that this node knows of
+      summary: Problems in the cluster
       description: >-
         One finding for each member that is dead or suspect, or alive but in trouble, and for
-        everything at this node that is full, failing or slow. Each says what happened, since when,
-        why, and what to do. Members with the same trouble share a finding. `ok` is true if no
+        everything that is down, full, failing or slow at any member. Each says what happened, since
+        when, why, and what to do. Members with the same trouble share a finding. `ok` is true if no
         finding is an `error` or a `warning`. `docs/operate/findings.md` explains each code.
       tags: [cluster]
+      parameters:
+        - name: local
+          in: query
+          description: Whether to leave out what other members have found.
+          schema: { type: boolean }
       responses:
         '200':
           description: >-
@@ -5687,6 +5704,32 @@ components:
           type: number
           description: The time within which half of the responses began. Missing without any.
         p99Ms: { type: number, description: The same for 99% of the responses. }
+    SiteTraffic:
+      type: object
+      required: [site, gateways, inMaintenance, figures]
+      properties:
+        site:
+          type: string
+          description: The host, with its prefix if the service has only one there.
+        gateways: { type: array, description: Those that publish it., items: { type: string } }
+        inMaintenance:
+          type: array
+          description: Those that show the page for maintenance instead.
+          items: { type: string }
+        figures: { $ref: '#/components/schemas/TrafficRow' }
+    FailedRequest:
+      type: object
+      required: [at, gateway, service, code, repeated]
+      properties:
+        at: { type: string, format: date-time }
+        gateway: { type: string }
+        service: { type: string }
+        site: { type: string, description: Missing if the client was no visitor. }
+        member: { type: string, description: Missing if the request has reached no instance. }
+        id: { type: string, description: Missing if the instance has no id. }
+        code: { type: string, description: "An error code, or the application's `status 500`." }
+        reason: { type: string }
+        repeated: { type: boolean, description: Whether the request was tried again afterwards. }
 
     Service:
       type: object
@@ -6456,6 +6499,27 @@ components:
               minimum: 0
               description: Lifeguard's health score; 0 is healthy.
             ready: { type: boolean }
+        reports:
+          type: object
+          description: >-
+            Whose findings the answer has, among the members that are alive. Missing with `local`,
+            and from an observer.
+          required: [current, older, missing, unable]
+          properties:
+            current:
+              type: integer
+              description: How many members' findings are current, this node's too.
+            older:
+              type: array
+              description: Those of them that run an earlier release, and tell only of themselves.
+              items: { type: string }
+            missing:
+              type: array
+              description: The members whose findings are old or missing.
+              items: { type: string }
+            unable:
+              type: integer
+              description: How many members report no findings, such as other programs.
         counts:
           type: object
           description: The number of members in each state.
@@ -6508,6 +6572,14 @@ components:
           type: array
           description: The observations behind the finding, each in a sentence.
           items: { type: string }
+        reportedBy:
+          type: array
+          description: The other members that have found it; missing if only this node has.
+          items: { type: string }
+        reportedAt:
+          type: string
+          format: date-time
+          description: When another member told these words; missing if they are this node's.
     Examination:
       type: object
       required: [ok, at, asked, answered, silent, findings]

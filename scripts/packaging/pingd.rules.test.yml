@@ -223,6 +223,8 @@ tests:
         values: '0x5 9x4'
       - series: 'pingd_reload_failed{job="pingd",instance="a"}'
         values: '1x10'
+      - series: 'pingd_findings{job="pingd",instance="a",code="address-lost",severity="error"}'
+        values: 1x20
       - series: 'pingd_service_missing{job="pingd",instance="a",service="shop"}'
         values: '0x3 1x7'
       - series: 'pingd_service_crashes{job="pingd",instance="a",service="shop"}'
@@ -244,6 +246,7 @@ tests:
           - { labels: '{alertname="PingdReloadFailed"}', value: 1 }
           - { labels: '{alertname="PingdCertificateFails"}', value: 1 }
           - { labels: '{alertname="PingdServiceDown",service="shop"}', value: 1 }
+          - { labels: '{alertname="PingdFindsError"}', value: 1 }
           - { labels: '{alertname="PingdServiceCrashes",service="shop"}', value: 1 }
           - { labels: '{alertname="PingdConsumerStuck"}', value: 1 }
 

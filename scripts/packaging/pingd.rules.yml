@@ -45,6 +45,17 @@ groups:
             and a firewall that blocks the gossip port for TCP or UDP. With --observe, no member
             answers; pingctl status says why.
 
+      - alert: PingdFindsError
+        # One alert for a cause, however many nodes see it. The other codes have alerts below.
+        expr: >-
+          count by (job, code) (pingd_findings{severity="error",
+          code!~"service-down|service-missing|instance-expired|messages-lost"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} nodes have found the error {{ $labels.code }} for a minute"
+          description: On any node, pingctl status shows the cause and the next step.
+
       - alert: PingdRestarts
         expr: changes(process_start_time_seconds{job="pingd"}[1h]) > 2
         labels: { severity: warning }

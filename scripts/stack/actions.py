@@ -5,9 +5,9 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator
 
-from checker import CRASH_SECONDS, SILENCE_SECONDS, Harm, Outage
+from checker import CRASH_SECONDS, JOB_SECONDS, SILENCE_SECONDS, VISITOR_SECONDS, Harm, Outage
 from guide import DATABASE, commands
-from hosts import NAMES, Broken, Host, expect
+from hosts import NAMES, SITE, Broken, Host, expect
 from trial import Trial
 
 Action = Callable[[Trial, Host], None]
@@ -134,6 +134,61 @@ def restart_worker(trial: Trial, host: Host) -> None:
     host.run("systemctl restart worker")
 
 
+def drain(trial: Trial, host: Host) -> None:
+    """Takes a web host's shop and its part of the queue out, as before maintenance."""
+    host.run("pingctl services drain shop; pingctl queues drain")
+    time.sleep(SILENCE_SECONDS)
+    host.run("pingctl services resume shop; pingctl queues resume")
+
+
+@contextlib.contextmanager
+def shown_fault(trial: Trial, host: Host, harm: Harm, allowed_delay: float) -> Iterator[Outage]:
+    """A fault that every node's status must show in time; `outlast` lets it take longer."""
+    with trial.outage(host, harm) as outage:
+        outage.allowed_delay = allowed_delay
+        yield outage
+
+
+def outlast(outage: Outage) -> None:
+    time.sleep(outage.allowed_delay + 5)
+    outage.repair = time.monotonic()
+
+
+def stop_all_shops(trial: Trial, host: Host) -> None:
+    units = {web: shops(web)[0] for web in trial.stack.webs}
+    with shown_fault(trial, host, Harm.SITE, VISITOR_SECONDS) as outage:
+        for web, unit in units.items():
+            web.run(f"systemctl stop {unit}")
+        outlast(outage)
+        for web, unit in units.items():
+            web.run(f"systemctl start {unit}")
+        expect("both shops", trial.is_whole)
+
+
+def stop_all_workers(trial: Trial, host: Host) -> None:
+    with shown_fault(trial, host, Harm.NONE, JOB_SECONDS) as outage:
+        for worker in trial.stack.workers:
+            worker.run("systemctl stop worker")
+        outlast(outage)
+        for worker in trial.stack.workers:
+            worker.run("systemctl start worker")
+
+
+def expire_certificate(trial: Trial, host: Host) -> None:
+    """Gives a gateway an expired file for the site, in place of the ordered certificate."""
+    settings = "/etc/pingd/pingd.yaml"
+    host.run(f"""mkdir -p /etc/pingd/old; cd /etc/pingd/old
+        openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout privkey.pem \\
+            -subj /CN={SITE} -addext subjectAltName=DNS:{SITE} |
+            openssl x509 -req -key privkey.pem -days -1 -copy_extensions copy -out fullchain.pem
+        chmod 644 *.pem""")
+    with shown_fault(trial, host, Harm.GATEWAY, VISITOR_SECONDS) as outage:
+        host.run(f"echo 'public-cert: /etc/pingd/old' >>{settings}; systemctl reload pingd || true")
+        outlast(outage)
+        host.run(f"sed -i '/^public-cert:/d' {settings}; systemctl reload pingd")
+        expect("both shops", trial.is_whole)
+
+
 def deploy_what_fails_orders(trial: Trial, host: Host) -> None:
     """This version passes its check, so only the responses can tell the doctor."""
     with trial.outage(host, Harm.ORDERS):
@@ -250,16 +305,24 @@ def lose_jobs(trial: Trial, host: Host) -> None:
     host.run("pingctl consume --queue orders --count 1")
 
 
+def is_quiet(action: Action, name: str) -> bool:
+    """Whether the action affects neither visitors nor jobs, so that no node may warn."""
+    if action in (upgrade, reboot):
+        return name != DATABASE
+    return action in (deploy, reload, rotate_keys, restart_worker, drain, add_fifth_host, add_alerts)
+
+
 # Each action, with the hosts among which the seed draws.
 PLANNED: list[tuple[Action, list[str]]] = [
     (deploy, WEBS), (deploy_what_cannot_start, WEBS), (reload, NAMES),
     (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
-    (restart_worker, WORKERS),
+    (restart_worker, WORKERS), (drain, WEBS),
 ]
 FAULTS: list[tuple[Action, list[str]]] = [
     (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),
     (kill_worker, WORKERS), (stop_database, [DATABASE]), (cut_link, WEBS), (cut_link, WORKERS[1:]),
     (destroy_host, NAMES), (destroy_holders, NAMES),
+    (stop_all_shops, WEBS), (stop_all_workers, WORKERS), (expire_certificate, WEBS),
     *((fault, names) for fault in (kill_node, freeze_node, lose_power, isolate)
       for names in (WEBS, WORKERS)),
 ]

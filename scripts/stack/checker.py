@@ -16,6 +16,10 @@ SLOW_SECONDS = 12
 CRASH_SECONDS, SILENCE_SECONDS = 3, 12
 # Until a node has examined itself after requests began to fail.
 EXAMINATION_SECONDS = 3
+# For how long a node's status may be well after visitors, or only jobs, are affected.
+VISITOR_SECONDS, JOB_SECONDS = 15, 90
+# Failed requests with shorter pauses between them belong to one fault.
+FAILURE_GAP_SECONDS = 3
 
 
 @dataclass
@@ -60,6 +64,8 @@ class Harm(enum.Flag):
     # One end of forwarded connections: the worker's, or the only database's.
     WORKER = enum.auto()
     DATABASE = enum.auto()
+    # Every instance of the shop: any request may be refused.
+    SITE = enum.auto()
 
 
 @dataclass
@@ -72,12 +78,16 @@ class Outage:
     # When the repair began, and when it was complete.
     repair: float = math.inf
     end: float = math.inf
+    # For how long a node's status may miss the fault; infinite if no visitor or job need notice.
+    allowed_delay: float = math.inf
 
     def excuses(self, request: Request) -> bool:
         if request.end < self.begin:
             return False
         if Harm.ORDERS in self.harm:
             return bool(request.item) and request.status == 500 and request.begin < self.end
+        if Harm.SITE in self.harm:
+            return request.status in (502, 503) and request.begin < self.end
         if request.begin > self.noticed:
             return False
         if Harm.GATEWAY in self.harm and request.gateway == self.host:
@@ -93,6 +103,10 @@ class Outage:
 class Observations:
     requests: list[Request] = field(default_factory=list)
     examinations: list[Examination] = field(default_factory=list)
+    # The answers of every node's GET /status; `findings` has only errors and warnings.
+    statuses: list[Examination] = field(default_factory=list, kw_only=True)
+    # Planned work that affects nothing: its name, beginning and end.
+    quiet_times: list[tuple[str, float, float]] = field(default_factory=list, kw_only=True)
     outages: list[Outage] = field(default_factory=list)
     # The worker's host, the time, and the line of its log.
     failed_jobs: list[tuple[str, float, str]] = field(default_factory=list)
@@ -122,6 +136,35 @@ def false_verdicts(seen: Observations) -> Iterator[str]:
             yield f"{said}, while requests failed"
         elif any(out.noticed < one.begin and one.end < out.repair for out in seen.outages):
             yield f"{said}, during a fault"
+
+
+def failing_periods(requests: list[Request]) -> list[tuple[float, float]]:
+    periods: list[tuple[float, float]] = []
+    for time in sorted(one.end for one in requests if one.end and not one.is_good):
+        is_same = periods and time - periods[-1][1] <= FAILURE_GAP_SECONDS
+        periods.append((periods.pop()[0] if is_same else time, time))
+    return periods
+
+
+def status_delays(seen: Observations) -> Iterator[tuple[Examination, float, float]]:
+    """Each status that was well during a fault, with the fault's age then, and the age allowed."""
+    faults = [(*period, float(VISITOR_SECONDS)) for period in failing_periods(seen.requests)]
+    faults += [(one.begin, one.repair, one.allowed_delay)
+               for one in seen.outages if one.allowed_delay < math.inf]
+    for status in (one for one in seen.statuses if one.is_well):
+        for begin, end, allowed in faults:
+            if begin < status.begin and status.end < end:
+                yield status, status.begin - begin, allowed
+
+
+def false_statuses(seen: Observations) -> Iterator[str]:
+    for status, delay, allowed in status_delays(seen):
+        if delay > allowed:
+            yield f"{status.host} was well at {status.begin:.2f}, {delay:.0f} s into a fault"
+    for one in (status for status in seen.statuses if status.findings):
+        for name, begin, end in seen.quiet_times:
+            if begin < one.begin and one.end < end:
+                yield f"{one.host} warned at {one.begin:.2f}, during {name}: {one.findings}"
 
 
 def wrong_rows(requests: list[Request], items: list[str]) -> Iterator[str]:

@@ -9,6 +9,7 @@ from checker import (
     Observations,
     Outage,
     Request,
+    false_statuses,
     false_verdicts,
     unexcused_failures,
     wrong_rows,
@@ -41,6 +42,23 @@ class CheckerTests(unittest.TestCase):
         self.assertTrue(any(false_verdicts(Observations(failures, well))))
         self.assertTrue(any(false_verdicts(Observations([], well, [OUTAGE]))))
         self.assertFalse(any(false_verdicts(Observations(failures[:2], well))))
+
+    def test_a_status_must_show_a_fault_in_time(self) -> None:
+        failures = [Request("web1", "", time, time, 503) for time in range(100, 130, 2)]
+        stopped = Outage("back1", Harm.NONE, begin=100, repair=200, allowed_delay=90)
+        for requests, outages, at, is_late in [
+            (failures, [], 114, False), (failures, [], 116, True), (failures, [], 129, False),
+            ([], [stopped], 189, False), ([], [stopped], 191, True), ([], [OUTAGE], 125, False),
+        ]:
+            well = [Examination("back2", at, at + 0.1, True, [])]
+            seen = Observations(requests, outages=outages, statuses=well)
+            self.assertEqual(any(false_statuses(seen)), is_late, at)
+
+    def test_no_status_may_warn_during_planned_work(self) -> None:
+        for at, is_wrong in [(105, True), (115, False)]:
+            warning = [Examination("back2", at, at + 1, False, ["requests-failing"])]
+            seen = Observations(statuses=warning, quiet_times=[("deploy", 100, 110)])
+            self.assertEqual(any(false_statuses(seen)), is_wrong, at)
 
     def test_an_order_has_the_rows_that_its_status_promises(self) -> None:
         for status, allowed in [(201, [1]), (502, [0, 1]), (503, [0])]:

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import earlier
-from actions import ACTIONS, OPENING, Action, lose_jobs
+from actions import ACTIONS, OPENING, Action, is_quiet, lose_jobs
 from guide import Stack
 from hosts import Broken
 from trial import Trial
@@ -53,8 +53,11 @@ def run(stack: Stack, options: argparse.Namespace) -> None:
     trial = Trial(stack, build(stack), options.seed)
     for action, name in earlier.plan(trial) if options.upgrade_from else plan(options, end):
         print(f"{time.monotonic():.2f} {name}: {action.__name__}", flush=True)
+        begin = time.monotonic()
         action(trial, stack.hosts[name])
         trial.expect_health()
+        if is_quiet(action, name):
+            trial.seen.quiet_times.append((action.__name__, begin, time.monotonic()))
         trial.judge()
     trial.finish()
     stack.expect_monitoring()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stack under load, with a doctor that examines it all the time."""
+"""The stack under load, with a doctor and every node's status that judge it all the time."""
 
 import contextlib
 import itertools
@@ -7,13 +7,18 @@ import random
 import threading
 import time
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from checker import (
+    JOB_SECONDS,
+    VISITOR_SECONDS,
     Examination,
     Harm,
     Observations,
     Outage,
+    false_statuses,
     false_verdicts,
+    status_delays,
     unexcused_failures,
     wrong_rows,
 )
@@ -33,6 +38,11 @@ def refuse(violations: Iterable[str]) -> None:
         raise Broken(f"{len(found)} times:\n  " + "\n  ".join(found[:SHOWN_VIOLATIONS]))
 
 
+def problems(report: Any) -> list[str]:
+    return [f"{one['code']}: {one['summary']}" for one in report["findings"]
+            if one["severity"] != "note"]
+
+
 class Trial:
     def __init__(self, stack: Stack, entrance: Entrance, seed: int) -> None:
         self.stack, self.chance = stack, random.Random(seed)
@@ -42,6 +52,8 @@ class Trial:
         # The doctor is not asked at this host, which may not answer.
         self.target: Host | None = None
         threading.Thread(target=self.examine, daemon=True).start()
+        for host in stack.hosts.values():
+            threading.Thread(target=self.ask_status, args=(host,), daemon=True).start()
         self.expect_health()
         self.visitors.start()
 
@@ -49,13 +61,19 @@ class Trial:
         for host in itertools.cycle(self.stack.hosts.values()):
             begin = time.monotonic()
             if host is not self.target and (report := self.stack.get(host, "/doctor")):
-                findings = [f"{one['code']}: {one['summary']}" for one in report["findings"]
-                            if one["severity"] != "note"]
-                findings += map(str, report.get("unchecked", []))
+                findings = problems(report) + [str(gap) for gap in report.get("unchecked", [])]
                 self.seen.examinations.append(
                     Examination(host.name, begin, time.monotonic(), report["ok"], findings))
             if self.visitors.stopped.wait(0.7):
                 return
+
+    def ask_status(self, host: Host) -> None:
+        while not self.visitors.stopped.wait(1):
+            begin = time.monotonic()
+            # An earlier release speaks only for itself.
+            if "reports" in (report := self.stack.get(host, "/status")):
+                self.seen.statuses.append(
+                    Examination(host.name, begin, time.monotonic(), report["ok"], problems(report)))
 
     @contextlib.contextmanager
     def outage(self, host: Host, harm: Harm) -> Iterator[Outage]:
@@ -81,13 +99,17 @@ class Trial:
                 one.is_well and one.begin > now for one in examinations[-1:]), HEALING_SECONDS)
         except Broken as error:
             raise Broken(f"{error}: {examinations[-1:]}") from None
+        expect("every status to be without warnings", lambda: not any(
+            problems(report) for host in self.stack.hosts.values()
+            if (report := self.stack.get(host, "/status"))), HEALING_SECONDS)
 
     def judge(self) -> None:
         now = time.monotonic()
         expect("open requests", lambda: self.visitors.have_ended(before=now))
         self.seen.failed_jobs = [(host.name, *line) for host in self.stack.workers
                                  for line in host.logged(FAILED_ATTEMPT)]
-        refuse([*unexcused_failures(self.seen), *false_verdicts(self.seen)])
+        refuse([*unexcused_failures(self.seen), *false_verdicts(self.seen),
+                *false_statuses(self.seen)])
 
     def finish(self) -> None:
         """Lets the workers do the remaining jobs, and compares the rows with the orders."""
@@ -106,4 +128,12 @@ class Trial:
                 f"{sum(bool(one.item) and one.is_good for one in requests)} confirmed orders; "
                 f"{sum(bool(one.end) and not one.is_good for one in requests)} requests and "
                 f"{len(self.seen.failed_jobs)} attempts at jobs failed; the doctor was well "
-                f"{sum(one.is_well for one in examinations)} of {len(examinations)} times")
+                f"{sum(one.is_well for one in examinations)} of {len(examinations)} times; "
+                f"of {len(self.seen.statuses)} statuses, the last that was wrongly well came "
+                f"{self.longest_delay(VISITOR_SECONDS):.1f} s after visitors were affected, and "
+                f"{self.longest_delay(JOB_SECONDS):.1f} s after jobs were; none warned during "
+                f"{len(self.seen.quiet_times)} planned actions")
+
+    def longest_delay(self, limit: float) -> float:
+        return max((delay for _, delay, allowed in status_delays(self.seen) if allowed == limit),
+                   default=0)

@@ -24,7 +24,8 @@ package struct Assessment: Sendable {
         if let views = value(of: facts.views) { findings += ViewRules(views: views).findings }
         var applications: [FindingBody] = []
         if let services = value(of: facts.services) {
-            let starved: [String] = (findings + nodes).filter(\.disablesChecks).compactMap(\.member)
+            let starved: [String] = (findings + nodes + facts.shared).filter(\.disablesChecks)
+                .compactMap(\.member)
             applications += ServiceRules(services: services, starved: Set(starved)).findings
             applications += facts.missingRecords.findings
             unchecked += facts.missingRecords.unchecked
@@ -38,9 +39,27 @@ package struct Assessment: Sendable {
             applications += RingRules(instances: rings.instances).findings + partitions.findings
             unchecked += partitions.unchecked
         }
+        var merger = FindingMerger(Self.news(in: facts.shared, beside: findings))
+        findings = merger.absorb(into: findings)
+        applications = merger.absorb(into: applications)
+        nodes = merger.absorb(into: nodes) + merger.rest
         let causes: PresentCauses = PresentCauses(findings + nodes + applications)
-        findings = causes.withoutEffects(findings) + causes.withoutEffects(nodes).summarised
+        findings =
+            causes.withoutEffects(findings)
+            + FindingMerger.bounded(causes.withoutEffects(nodes).summarised)
         findings = (findings + causes.withoutEffects(applications)).bySeverity
+    }
+
+    /// Leaves out the other explanations for members whose trouble this node has explained itself.
+    private static func news(in shared: [FindingBody], beside links: [FindingBody])
+        -> [FindingBody]
+    {
+        let causes = Set(links.map(\.cause))
+        let explained = Set(links.filter { !$0.isNote && $0.members == nil }.compactMap(\.member))
+        return shared.filter { finding in
+            guard let member = finding.member, finding.reportedBy != [member] else { return true }
+            return causes.contains(finding.cause) || !explained.contains(member)
+        }
     }
 
     /// Applies the rules that need the list of members.
@@ -119,6 +138,8 @@ extension [FindingBody] {
             (all.member, all.subject) = (nil, nil)
             all.summary = "\(names.count) members have the same problem. The first: \(all.summary)"
             all.evidence = ["The members are \(names.inWords)."]
+            let reporters = Set(alike.flatMap { $0.reportedBy ?? [] })
+            all.reportedBy = reporters.isEmpty ? nil : reporters.sorted()
             return [all]
         }
     }

@@ -20,6 +20,8 @@ package struct ClusterFacts: Sendable {
     package var views: Collected<ViewFacts> = .notAsked
     /// What other members have found out about themselves, each with its own `node`.
     package var reported: [FindingBody] = []
+    /// The findings that other members share for `status`, each with its `reportedBy`.
+    package var shared: [FindingBody] = []
     /// The results of the rules that stay beside their measurements: links, and a survey's tables.
     package var measured: [FindingBody] = []
     /// What those rules could not judge, a sentence each.

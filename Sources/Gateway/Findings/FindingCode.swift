@@ -32,6 +32,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case memberSuspect = "member-suspect"
     case memberFailed = "member-failed"
     case linkBroken = "link-broken"
+    case findingsMissing = "findings-missing"
 
     // MARK: Services
 
@@ -156,6 +157,21 @@ extension FindingCode {
         .isolated,
     ]
 
+    /// Whether every node finds this by itself, from gossip, so that no member has to tell it.
+    var isSeenByAll: Bool {
+        switch self {
+        case .flapping, .crashLoop, .serviceDown, .instanceFailing, .checkRedirected,
+            .newAddressFailing, .recordRefused, .holderAway, .noHolder:
+            true
+        default: false
+        }
+    }
+
+    /// Whether the cause lies with the finding's subject, whichever member has run into it.
+    var isCausedBySubject: Bool {
+        [.serviceMissing, .requestsFailing, .certificateImpossible].contains(self)
+    }
+
     /// The usual severity; a rule may know better, as for a member that is dead.
     package var severity: Severity { row.severity }
 
@@ -192,6 +208,7 @@ extension FindingCode {
         case .memberSuspect: Row(.warning, from: [.outside])
         case .memberFailed: Row(.error, from: [.outside])
         case .linkBroken: Row(.warning, from: [.outside])
+        case .findingsMissing: Row(.warning)
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)

@@ -25,7 +25,7 @@ struct MemberRules: Sendable {
                     ? "\(member.name) is gone, and was not seen to leave."
                     : "\(member.name) does not answer the probes of other members.",
                 advice: "Check \(member.name) at \(member.address)."
-                    + (isDead ? " If it is gone for good, remove it with pingctl forget." : "")
+                    + (isDead ? " If it is gone for good, \(forgetting(member.name))." : "")
             )
         }
     }
@@ -49,8 +49,7 @@ struct MemberRules: Sendable {
             finding.summary = "\(name) is dead, and \(successor) has its address \(address) now."
             finding.advice =
                 "If \(successor) is the same machine, start it with "
-                + "\(ShellWord.option("--name", name)); otherwise remove \(name) with "
-                + "pingctl forget."
+                + "\(ShellWord.option("--name", name)); otherwise \(forgetting(name))."
             finding.evidence = []
             if let count = outbox.first(where: { $0.name == name })?.messages {
                 let messages = counted(count, "durable message", "durable messages")

@@ -26,8 +26,7 @@ enum NodeRules {
 
     /// What the node cannot know at the moment, a sentence each.
     static func unchecked(_ node: NodeFacts) -> [String] {
-        var gaps: [String] =
-            CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
+        var gaps: [String] = uncheckedWork(node)
         if node.standing == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
         // In its first seconds, a node that others reject has no finding yet.
         let isEarly: Bool = node.standing == .searching && node.uptime <= joinTime
@@ -39,6 +38,12 @@ enum NodeRules {
                     + "\(failure)."
             )
         }
+        return gaps
+    }
+
+    /// The part of that which matters at other members too.
+    static func uncheckedWork(_ node: NodeFacts) -> [String] {
+        var gaps = CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
         if node.storage?.isComplete == false {
             gaps.append("The journal of \(node.name) has not told what waits in it.")
         }
@@ -52,7 +57,9 @@ enum NodeRules {
                 .reloadFailed,
                 of: node.name,
                 "\(node.name) could not load a setting or certificate; its next start may fail.",
-                advice: "Correct the setting or file that its log names, and reload it again."
+                advice:
+                    "On \(node.name), correct the setting or file that its log names, and reload "
+                    + "it again."
             )
         ]
     }
@@ -264,7 +271,7 @@ enum NodeRules {
                     : "The TLS certificate of \(node.name) expires in "
                         + (days == 0 ? "less than a day." : days == 1 ? "1 day." : "\(days) days."),
                 advice: "Renew the file of --http-tls-cert or --public-cert with its intermediate "
-                    + "certificates, then reload: systemctl reload pingd."
+                    + "certificates. Then, on \(node.name): systemctl reload pingd."
             )
         ]
     }

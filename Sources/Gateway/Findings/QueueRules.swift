@@ -213,7 +213,7 @@ struct QueueRules {
                 "\(member) has stopped serving the jobs on its disk. Those without another copy "
                     + "cannot run or be counted.",
                 advice: "Start it again; if it runs, pingctl doctor checks its disk. If it is gone "
-                    + "for good, remove it with pingctl forget.",
+                    + "for good, \(forgetting(member)).",
                 evidence: facts.holding.isEmpty ? ["No other member holds queues."] : []
             )
         }

@@ -54,8 +54,8 @@ struct StorageRules {
                 about: consumer.name,
                 "The consumer \(consumer.name) of \(node.name) has lost "
                     + "\(Self.text(loss.messages)).",
-                advice: "Keep the consumer running, or delete it. Send as durable what must not be "
-                    + "lost, or raise inbox-bytes and inbox-messages."
+                advice: "Keep the consumer running, or \(deleting(consumer.name)). Send as durable "
+                    + "what must not be lost, or raise inbox-bytes and inbox-messages."
             )
         }
         if let loss = stored.unreadLoss, loss.age < Self.lossMemory {
@@ -83,7 +83,8 @@ struct StorageRules {
                 of: node.name,
                 "The inbox of \(node.name) is full: \(stored.backlog) messages wait for "
                     + "their reader, and further durable ones wait at their senders.",
-                advice: "Start more readers; pingctl consumers shows which consumer is behind."
+                advice: "Start more readers. On \(node.name), pingctl consumers shows which "
+                    + "consumer is behind."
                     + (stored.deadLetters > 0 ? " Dead letters take room too." : "")
             )
         ]
@@ -100,7 +101,8 @@ struct StorageRules {
                 about: consumer.name,
                 "The consumer \(consumer.name) of \(node.name) is \(Self.text(messages)) behind"
                     + (holdsMuch ? ", and they fill the inbox." : "."),
-                advice: "Start more programs that read as this consumer, or delete it. "
+                advice: "Start more programs that read as this consumer, or "
+                    + "\(deleting(consumer.name)). "
                     + rule(after: idle),
                 evidence: ["Its last request was at least \(roughly(idle)) ago."]
             )
@@ -118,7 +120,7 @@ struct StorageRules {
                         ? "is away, with \(Self.text(count)) waiting."
                         : "keeps failing at \(Self.text(count))."),
                 advice: isAbsent
-                    ? "Start its program again, or delete the consumer."
+                    ? "Start its program again, or \(deleting(name))."
                     : "Read the log of its program; if that is only slow, give it a longer lease."
             )
         }
@@ -148,6 +150,10 @@ struct StorageRules {
         }
     }
 
+    private func deleting(_ consumer: String) -> String {
+        "delete it on \(node.name) with pingctl consumers forget \(ShellWord.quoted(consumer))"
+    }
+
     private func isLong(_ idle: Duration) -> Bool {
         idle >= min(Self.idleTime, stored.readerTimeout / 2)
     }
@@ -173,8 +179,9 @@ struct StorageRules {
                 of: node.name,
                 "\(node.name) has \(Self.text(stored.deadLetters, "dead letter")): messages that a "
                     + "consumer never acknowledged.",
-                advice: "See pingctl consumers dead. Give them back with pingctl consumers retry, "
-                    + "or delete them with pingctl consumers discard."
+                advice: "On \(node.name), read them and their consumer's name with pingctl "
+                    + "consumers dead. Then give them back with pingctl consumers retry NAME, or "
+                    + "delete them with pingctl consumers discard --consumer NAME."
             )
         ]
     }
@@ -195,7 +202,7 @@ struct StorageRules {
                 about: recipient.name,
                 "\(node.name) keeps \(Self.text(recipient.messages, "durable message")) for "
                     + "\(recipient.name), because \(reason.sentence).",
-                advice: Self.advice(reason, for: recipient.name),
+                advice: advice(reason, for: recipient.name),
                 evidence: (isFilling
                     ? ["They fill more than half of that member's share of the outbox."] : [])
                     + ["The oldest expires in \(roughly(recipient.timeLeft))."]
@@ -204,13 +211,15 @@ struct StorageRules {
         return Array(findings.prefix(Self.shownRecipients))
     }
 
-    private static func advice(_ reason: OutboxReason, for member: String) -> String {
+    private func advice(_ reason: OutboxReason, for member: String) -> String {
         switch reason {
         case .memberAway:
-            "Bring the member back, or cancel them with pingctl outbox cancel. Those that follow "
-                + "their key need only another candidate."
-        case .sending: "Send less; pingctl outbox shows whether they get fewer."
-        case .inboxFull, .notConfirmed: "Ask that member why: pingctl status --node \(member)."
+            "Bring the member back, or cancel them on \(node.name) with pingctl outbox cancel "
+                + "\(ShellWord.quoted(member)). Those that follow their key need only another "
+                + "candidate."
+        case .sending: "Send less. On \(node.name), pingctl outbox shows whether they get fewer."
+        case .inboxFull, .notConfirmed:
+            "Ask that member why: pingctl status --local \(ShellWord.option("--node", member))."
         }
     }
 
@@ -224,7 +233,8 @@ struct StorageRules {
                 "\(Self.text(count, "durable message")) expired at \(node.name) "
                     + "\(NodeRules.recently(node)), before a recipient had confirmed "
                     + (count == 1 ? "it." : "them."),
-                advice: "See pingctl outbox for what still waits; give later messages a longer ttl."
+                advice: "On \(node.name), pingctl outbox shows what still waits. Give later "
+                    + "messages a longer ttl."
             )
         ]
     }

@@ -51,6 +51,12 @@ package func counted(_ count: Int, _ one: String, _ many: String) -> String {
     "\(count) \(count == 1 ? one : many)"
 }
 
+/// The advice for a member that is gone for good; any node can carry it out.
+package func forgetting(_ member: String) -> String {
+    "remove \(member) with pingctl forget \(member.hasPrefix("-") ? "-- " : "")"
+        + ShellWord.quoted(member)
+}
+
 /// A length of time in one unit: `90 s`, `2 min`, `3 h`.
 func roughly(_ time: Duration) -> String {
     let seconds = time.components.seconds

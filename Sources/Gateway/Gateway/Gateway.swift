@@ -149,7 +149,7 @@ package final class Gateway: Sendable {
         for listener in listeners { listener.update(settings, core.node?.sites) }
     }
 
-    package func note(isReloaded: Bool) { core.node?.reloads.note(isReloaded: isReloaded) }
+    package func note(isReloaded: Bool) { core.node?.note(isReloaded: isReloaded) }
 
     /// Runs `work` between the changes that clients and members make to the keyring.
     package func betweenKeyChanges<Value: Sendable>(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The answer to `GET /status`: whether anything is wrong, as the node sees it.
+/// The answer to `GET /status`: whether anything is wrong in the cluster.
 package struct StatusBody: APIBody {
     /// The node that answers.
     package struct Node: APIBody {
@@ -30,6 +30,20 @@ package struct StatusBody: APIBody {
         }
     }
 
+    /// Whose findings the answer has, among the members that are alive.
+    package struct Reports: APIBody {
+        /// How many members' findings are current, this node's too.
+        package var current: Int = 1
+        /// Those of them that run an earlier release, and tell only of themselves.
+        package var older: [String] = []
+        /// The members whose findings are old or missing.
+        package var missing: [String] = []
+        /// How many members report no findings: other programs, and pingd without lanes.
+        package var unable: Int = 0
+
+        package init() {}
+    }
+
     /// Whether the verdict is `well`.
     package var ok: Bool
     /// A `Verdict`; `nil` from an earlier release.
@@ -39,6 +53,8 @@ package struct StatusBody: APIBody {
     /// RFC 3339 with milliseconds, UTC.
     package var at: String
     package var node: Node
+    /// `nil` if the answer is the view of one node.
+    package var reports: Reports?
     package var counts: MembersBody.Counts
     /// The most severe first.
     package var findings: [FindingBody]
@@ -81,6 +97,10 @@ package struct FindingBody: APIBody {
     package var advice: String
     /// What the finding rests on, a sentence each.
     package var evidence: [String]
+    /// The other members that have found it; `nil` if only the node that answers has.
+    package var reportedBy: [String]?
+    /// When another member told these words: RFC 3339 with milliseconds, UTC.
+    package var reportedAt: String?
 
     package init(
         code: String,

@@ -21,12 +21,60 @@ package struct TrafficBody: APIBody {
         }
     }
 
+    /// One entry of `--publish`, at all gateways that have it.
+    package struct Site: APIBody {
+        /// The host, with its prefix if the service has only one there.
+        package var site: String
+        package var gateways: [String]
+        /// The gateways that show the page for maintenance instead.
+        package var inMaintenance: [String]
+        package var figures: Row
+
+        package init(site: String, gateways: [String], inMaintenance: [String], figures: Row) {
+            self.site = site
+            self.gateways = gateways
+            self.inMaintenance = inMaintenance
+            self.figures = figures
+        }
+    }
+
+    /// A failed request, or a failed attempt whose request went on.
+    package struct Failure: APIBody {
+        /// RFC 3339 with milliseconds, UTC.
+        package var at: String
+        package var gateway: String
+        package var service: String
+        package var site: String?
+        /// The instance; `nil` if the request has reached none.
+        package var member: String?
+        package var id: String?
+        /// An error code, or the application's status.
+        package var code: String
+        package var reason: String?
+        /// Whether another instance got the request afterwards.
+        package var repeated: Bool
+
+        package init(at: String, gateway: String, service: String, code: String, repeated: Bool) {
+            self.at = at
+            self.gateway = gateway
+            self.service = service
+            self.code = code
+            self.repeated = repeated
+        }
+    }
+
     package var services: [Row]
     package var instances: [Row]
     /// The members that have relayed these requests.
     package var gateways: [String]
     /// The members that may have relayed more.
     package var notKnown: [String]
+    /// These three are `nil` from an earlier release.
+    package var sites: [Site]?
+    /// Further members that may have sites, or requests to them, which `sites` lacks.
+    package var sitesNotKnown: [String]?
+    /// The newest first.
+    package var failures: [Failure]?
 
     package init(services: [Row], instances: [Row], gateways: [String], notKnown: [String]) {
         (self.services, self.instances) = (services, instances)

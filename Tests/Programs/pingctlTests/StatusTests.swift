@@ -65,7 +65,7 @@ import Testing
                         all is well
                         node     web1 at 10.0.0.1:7946, pingd 0.2.0, up 1d 2h
                         members  4 alive, 0 suspect, 1 dead, 2 left
-                        scope    this node's view; pingctl doctor asks all members
+                        scope    this node's view
 
                         """,
                     errors: ""

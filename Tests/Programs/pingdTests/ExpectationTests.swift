@@ -72,4 +72,22 @@ import Testing
         #expect(try pingctl(node, "retire", "api") == 0 && pingctl(node, "retire", "api") == 1)
         #expect(try status(node).ok)
     }
+
+    @Test func `an emptied service outlasts the node's restarts, and so does its retirement`()
+        throws
+    {
+        let server = try application()
+        var node = try node(["--data-dir", Temporary.folder().path()])
+        #expect(try pingctl(node, "add", "api/one", server.url) == 0)
+        #expect(try node.ask("DELETE /services/api/instances/one?crashed=true").status == 200)
+        for _ in 0..<2 {
+            try eventually { try findings(node) == ["error instance-expired api"] }
+            node = try node.restarted()
+        }
+        try eventually { try findings(node) == ["error instance-expired api"] }
+        #expect(try pingctl(node, "retire", "api") == 0)
+        try node.stop()
+        node = try node.restarted()
+        try eventually { try status(node).ok }
+    }
 }

@@ -23,6 +23,37 @@ extension RealPrograms {
             try page.close()
         }
 
+        @Test func `any node's page leads from a site to its instances and failed requests`() throws {
+            let application = try ScriptedServer { connection, _ in
+                _ = try connection.request()
+                try connection.send("HTTP/1.1 500 X\r\nConnection: close\r\n\r\n")
+            }
+            let back = try NodeProcess("back", ["--service", "api=\(application.url)"])
+            let listener = TestPort.address()
+            _ = try NodeProcess(
+                "<i>web1",
+                ["--join", back.address, "--public-listen", listener]
+                    + ["--publish", "localhost=api,gone.test=none"]
+            )
+            try eventually { try TestConnection(listener, request: "GET /").lastResponse().status == 500 }
+            let page = try BrowserPage()
+            try page.go(to: back.url)
+            let list = "document.getElementById('site-list')?.innerText"
+            try page.waits("the sites", until: "/down\\s+gone.test[^]*failing\\s+localhost/.test(\(list))")
+            let findings = "document.getElementById('findings').innerText"
+            try page.waits("the finding", until: "/gone.test[^]*reported by <i>web1/.test(\(findings))")
+            #expect(try page.text(of: "overview").contains("1 down"))
+            for (part, expected) in [("> li:last-child", "healthy\\s+back"), (".failures", "status 500.*<i>web1")] {
+                try page.waits(
+                    "the next level",
+                    until: "(document.querySelector('#site-list \(part) summary').parentNode.open = true)"
+                        + " && /\(expected)/.test(\(list))"
+                )
+            }
+            #expect(page.events("Runtime.exceptionThrown").isEmpty)
+            try page.close()
+        }
+
         @Test func `the page shows a queue with its jobs, its holder and its fault`() throws {
             let node = try NodeProcess("<i>web1", ["--data-dir", Temporary.folder().path()])
             let page = try BrowserPage()

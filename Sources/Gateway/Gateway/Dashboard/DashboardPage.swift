@@ -36,7 +36,8 @@ struct DashboardPage: Sendable {
             EmbeddedFiles.figures_js, EmbeddedFiles.chart_js, EmbeddedFiles.samples_js,
             EmbeddedFiles.members_js, EmbeddedFiles.groups_js, EmbeddedFiles.member_js,
             EmbeddedFiles.stream_js, EmbeddedFiles.map_js, EmbeddedFiles.send_js,
-            EmbeddedFiles.consumers_js, EmbeddedFiles.services_js, EmbeddedFiles.queues_js,
+            EmbeddedFiles.consumers_js, EmbeddedFiles.traffic_js, EmbeddedFiles.sites_js,
+            EmbeddedFiles.services_js, EmbeddedFiles.queues_js,
             EmbeddedFiles.page_js,
         ]
     )

@@ -25,10 +25,13 @@ const verify = (signal, delay = Math.max(400, 20 * fetchTime)) => {
   if (verifyTimer !== null) return;
   verifyTimer = setTimeout(() => {
     verifyTimer = null;
-    Promise.all([loadMembers(signal), loadStatus(signal), services.load(signal)])
+    Promise.all([loadMembers(signal), loadHealth(signal)])
       .catch(error => lose(error));
   }, delay);
 };
+
+/* The findings come first, because they name the services that have no instance. */
+const loadHealth = signal => loadStatus(signal).then(() => services.load(signal));
 
 const loadMembers = signal => fetching ??= (async () => {
   changedMeanwhile = [];

@@ -56,8 +56,8 @@ const session = async signal => {
   await Promise.race([ended, loadProbes(signal)]);
   failures = 0;
   show("live");
-  await Promise.race([ended, Promise.all([loadStatus(signal), loadPast(signal),
-    loadSamples(signal), services.load(signal), queues.load(signal), poll(signal)])]);
+  await Promise.race([ended, Promise.all([loadHealth(signal), loadPast(signal),
+    loadSamples(signal), queues.load(signal), poll(signal)])]);
 };
 
 /* Asks for figures while the page is visible. The stream gives a sign of life only every 15 s. */
@@ -68,8 +68,8 @@ const poll = async signal => {
     if (!document.hidden) {
       await Promise.all([loadReport(signal), loadProbes(signal)]);
       if (round % 5 === 0) {
-        await Promise.all([loadStatus(signal), loadSamples(signal), loadMember(),
-          loadConsumers(), services.load(signal), queues.load(signal)]);
+        await Promise.all([loadHealth(signal), loadSamples(signal), loadMember(),
+          loadConsumers(), queues.load(signal)]);
       }
       if (round % 8 === 0) await loadMembers(signal);
       paint();

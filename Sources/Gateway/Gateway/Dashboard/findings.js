@@ -45,6 +45,14 @@ const findingList = (list, more) => {
 const subjectsOf = finding => (finding.member === undefined ? finding.members ?? []
   : [finding.member]).filter(name => members.has(name)).slice(0, LIMITS.subjects);
 
+/* The other members that have the finding, and the age of their words unless those are new. */
+const sourceOf = ({ reportedBy, reportedAt }) => {
+  if (reportedBy === undefined) return "";
+  if (reportedAt === undefined) return `also reported by ${someNames(reportedBy)}`;
+  const time = Date.parse(reportedAt);
+  return `reported by ${someNames(reportedBy)}${nodeTime() - time > 20000 ? ` ${ago(time)}` : ""}`;
+};
+
 const makeFinding = finding => {
   const summary = make("strong"), since = make("span", { class: "since" });
   const advice = make("p", { class: "advice" }), evidence = make("ul");
@@ -64,7 +72,7 @@ const makeFinding = finding => {
     put(advice, shown(now.advice, 600));
     advice.hidden = !now.advice;
     const time = Date.parse(now.since);
-    put(since, Number.isNaN(time) ? "" : ago(time));
+    put(since, [Number.isNaN(time) ? "" : ago(time), sourceOf(now)].filter(Boolean).join(" · "));
     since.title = Number.isNaN(time) ? "" : `since ${moment(time)}`;
     const facts = (now.evidence ?? []).slice(0, LIMITS.evidence);
     details.hidden = facts.length === 0;

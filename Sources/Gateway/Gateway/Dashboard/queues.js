@@ -56,6 +56,11 @@ const queues = (() => {
     const isFaulty = ({ faults }) => Object.keys(faults).length > 0;
     const faultyFirst = list.map(queue => ({ queue, faults: faultsOf(queue) }))
       .sort((a, b) => isFaulty(b) - isFaulty(a));
+    const states = faultyFirst.map(({ queue, faults }) => isFaulty({ faults })
+      ? ["suspect", "in trouble"]
+      : queue.limitBytes === undefined ? ["left", "not known"] : ["alive", "working"]);
+    overview.set("queues", $("queues").hidden ? null
+      : { label: "Queues", states: list.length > 0 ? states : undefined });
     $("queue-list").replaceChildren(...faultyFirst.slice(0, LIMITS.queues).map(queueItem));
   };
 

@@ -4,63 +4,74 @@
 const HEALTH_TONES = { healthy: "alive", failing: "dead", dead: "dead", suspect: "suspect" };
 const toneOfHealth = health => Object.hasOwn(HEALTH_TONES, health) ? HEALTH_TONES[health] : "left";
 
-const services = (() => {
-  let asked = 0, taken = 0, summed = 0, painted = null;
-  /* The answer of `GET /traffic`, and its rows; `null` while it is not known. */
-  let traffic = null, rows = new Map();
-  const keyOf = (service, member, id) => JSON.stringify([service, member, id]);
-  const rowOf = (service, { member, id } = {}) => rows.get(keyOf(service, member, id));
-  const share = row => row ? row.errors / row.requests : 0;
-  const isFailing = row => share(row) >= 0.005;
+const instanceDetails = ({ weight = 100, tags = [], note }) =>
+  [weight === 100 ? "" : `weight ${number(weight)}`, tags.join(", "), note]
+    .filter(Boolean).map(text => ` · ${shown(text, LIMITS.text)}`).join("");
 
-  const figures = row => make("span", { class: "traffic" }, ...row ? [
-    make("span", {}, rate(row.perSecond)), " ",
-    make("span", { class: isFailing(row) ? "erring" : "" },
-      `${rounded(100 * share(row))} % errors`), " ",
-    make("span", {}, `p99 ${row.p99Ms === undefined ? "–" : milliseconds(row.p99Ms)}`),
-  ] : [traffic.notKnown.length === 0 ? "no requests" : "requests not known"]);
-
-  const details = ({ weight = 100, tags = [], note }) =>
-    [weight === 100 ? "" : `weight ${number(weight)}`, tags.join(", "), note]
-      .filter(Boolean).map(text => ` · ${shown(text, LIMITS.text)}`).join("");
-
-  const instanceLine = (service, instance) => make("li", {},
+/* The instances of a service, those in trouble first; `traffic` is `null` while it is not known. */
+const instanceList = ({ name, instances }, traffic) => {
+  const line = instance => make("li", {},
     make("span", { class: `badge ${toneOfHealth(instance.health)}` }, shown(instance.health, 20)),
     make("strong", {}, named(instance.member),
       instance.id === undefined ? "" : `/${shown(instance.id, 63)}`),
     make("span", { class: "muted" }, ...instance.reason === undefined
-      ? [make("span", { class: "mono" }, shown(instance.address ?? "", 80)), details(instance)]
+      ? [make("span", { class: "mono" }, shown(instance.address ?? "", 80)),
+        instanceDetails(instance)]
       : [`${shown(instance.reason, LIMITS.text)} Since `, timeOf(instance.since), "."]),
-    rowOf(service) ? figures(rowOf(service, instance)) : "");
+    traffic?.rowOf(name) ? figuresOf(traffic.rowOf(name, instance), traffic.isComplete) : "");
+  const troubledFirst = instances.toSorted((a, b) =>
+    (a.health === "healthy") - (b.health === "healthy")
+    || isFailing(traffic?.rowOf(name, b)) - isFailing(traffic?.rowOf(name, a)));
+  const rest = instances.length - LIMITS.instances;
+  return make("ul", { class: "instances" }, ...troubledFirst.slice(0, LIMITS.instances).map(line),
+    ...rest > 0 ? [make("li", { class: "muted" }, `and ${number(rest)} more`)] : []);
+};
 
-  const serviceItem = ({ name, healthy, instances, notKnown }) => {
-    const troubledFirst = instances.toSorted((a, b) =>
-      (a.health === "healthy") - (b.health === "healthy")
-      || isFailing(rowOf(name, b)) - isFailing(rowOf(name, a)));
-    const rest = instances.length - LIMITS.instances;
+const services = (() => {
+  let asked = 0, taken = 0, summed = 0, painted = null, traffic = null;
+
+  const serviceItem = service => {
+    const { name, healthy, instances, notKnown } = service;
     return make("li", { class: healthy === 0 && !notKnown ? "down" : "" },
       make("div", {}, make("h3", { class: "mono" }, shown(name, 63)),
         make("p", {}, `${number(healthy)} of ${number(instances.length)} healthy`,
           notKnown ? "; others are not known" : ""),
-        rowOf(name) ? figures(rowOf(name)) : ""),
-      make("ul", {},
-        ...troubledFirst.slice(0, LIMITS.instances).map(each => instanceLine(name, each)),
-        ...rest > 0 ? [make("li", { class: "muted" }, `and ${number(rest)} more`)] : []));
+        traffic?.rowOf(name) ? figuresOf(traffic.rowOf(name)) : ""),
+      instanceList(service, traffic),
+      traffic?.failureList(`service ${name}`, failure => failure.service === name) ?? "");
   };
 
   const urgency = ({ name, healthy, instances }) => healthy === 0 ? 3
-    : [{}, ...instances].some(each => isFailing(rowOf(name, each))) ? 2
+    : [{}, ...instances].some(each => isFailing(traffic?.rowOf(name, each))) ? 2
     : healthy < instances.length ? 1 : 0;
 
-  /* `list` is `null` if the node has not answered; a card that is shown then says so. */
-  const show = (list, notKnown = []) => {
-    const text = JSON.stringify([list, notKnown.length, traffic]);
+  const stateOf = service => {
+    if (service.healthy === 0) return service.notKnown ? ["left", "not known"] : ["dead", "down"];
+    if (urgency(service) === 2) return ["suspect", "errors"];
+    return service.instances.some(each => Object.hasOwn(HEALTH_TONES, each.health)
+      && each.health !== "healthy") ? ["suspect", "impaired"] : ["alive", "up"];
+  };
+
+  /* A service without any instance is in no list, but a finding names it. */
+  const emptied = list => [...new Set(findings()
+    .filter(({ code, severity }) => severity === "error"
+      && ["service-missing", "instance-expired"].includes(code))
+    .map(finding => finding.subject))]
+    .filter(name => !list.some(service => service.name === name))
+    .map(name => ({ name, healthy: 0, instances: [] }));
+
+  /* `body` is `null` if the node has not answered; a card that is shown then says so. */
+  const show = body => {
+    const { services: known = [], notKnown = [] } = body ?? {};
+    const list = [...known, ...body === null ? [] : emptied(known)];
+    const text = JSON.stringify([body === null, list, notKnown.length, traffic,
+      findings().map(finding => finding.code)]);
     if (text === painted) return;
     painted = text;
-    if (list !== null) $("services").hidden = list.length + notKnown.length === 0;
-    const downFirst = (list ?? []).toSorted((a, b) => urgency(b) - urgency(a));
+    if (body !== null) $("services").hidden = list.length + notKnown.length === 0;
+    const downFirst = list.toSorted((a, b) => urgency(b) - urgency(a));
     const down = downFirst.filter(service => service.healthy === 0 && !service.notKnown).length;
-    put($("services-note"), list === null ? "not known" : [
+    put($("services-note"), body === null ? "not known" : [
       down > 0 ? `${number(down)} without a healthy instance` : "",
       notKnown.length === 0 ? "" : `the instances of ${number(notKnown.length)} ${
         notKnown.length === 1 ? "member" : "members"} are not known`,
@@ -70,7 +81,12 @@ const services = (() => {
       traffic?.notKnown.length > 0
         ? `requests through ${someNames(traffic.notKnown)} are not known` : "",
     ].filter(Boolean).join("; "));
+    const focused = document.activeElement;
     $("service-list").replaceChildren(...downFirst.slice(0, LIMITS.services).map(serviceItem));
+    sites.show(known, notKnown.length === 0, body === null ? null : traffic);
+    if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
+    overview.set("services", $("services").hidden ? null
+      : { label: "Services", states: list.length > 0 ? list.map(stateOf) : undefined });
   };
 
   /* Of answers that overtake each other, only the latest counts. */
@@ -80,15 +96,13 @@ const services = (() => {
     const body = await askIfThere("services", signal);
     if (request < taken) return;
     taken = request;
-    show(body?.services ?? null, body?.notKnown);
-    if (!(body?.services.length > 0)) return;
+    show(body);
+    if (body === null || $("services").hidden && $("sites").hidden) return;
     // A silent member delays the figures, but not the health of the instances.
     const sum = await askIfThere("traffic", signal);
     if (request < summed) return;
-    [summed, traffic] = [request, sum];
-    rows = new Map([...sum?.services ?? [], ...sum?.instances ?? []]
-      .map(row => [keyOf(row.service, row.member, row.id), row]));
-    if (request === taken) show(body.services, body.notKnown);
+    [summed, traffic, painted] = [request, sum && readTraffic(sum), null];
+    if (request === taken) show(body);
   };
 
   return { load };

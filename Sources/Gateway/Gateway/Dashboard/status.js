@@ -3,6 +3,33 @@
 
 const paintFindings = findingList($("findings"), $("more-findings"));
 
+/* One button each for the sites, services and queues, which counts their states. */
+const overview = (() => {
+  const cards = ["sites", "services", "queues"];
+  const buttons = new Map(cards.map(id => [id, make("button", { type: "button", hidden: "" })]));
+  for (const [id, button] of buttons) button.addEventListener("click", () => $(id).focus());
+  $("overview").append(...buttons.values());
+
+  /* `part` is `null` for a hidden card. `states` has a tone and a word for each entry, if known. */
+  const set = (id, part) => {
+    buttons.get(id).hidden = part === null;
+    $("overview").hidden = [...buttons.values()].every(button => button.hidden);
+    if (part === null) return;
+    const counts = new Map();
+    for (const [tone, word] of part.states ?? []) {
+      counts.set(word, [tone, (counts.get(word)?.[1] ?? 0) + 1]);
+    }
+    const rank = ([, [tone]]) => ["dead", "suspect", "left", "alive"].indexOf(tone);
+    buttons.get(id).replaceChildren(make("strong", {}, part.label), ...part.states === undefined
+      ? [make("span", { class: "badge left" }, "not known")]
+      : [...counts].sort((a, b) => rank(a) - rank(b)).map(([word, [tone, count]]) =>
+        make("span", { class: `badge ${tone}` }, `${number(count)} ${word}`)));
+  };
+  return { set };
+})();
+
+const countMissing = () => [...members.values()].filter(isMissing).length;
+
 /* What is wrong according to the node. An older node tells nothing but the states of members. */
 const findings = () => {
   if (status !== null) return status.findings;
@@ -68,6 +95,9 @@ const statusNote = counts => {
     parts.push(`${number(counts.alive)} of ${number(here)} members are alive, ${
       others.join(", ")}.`);
   }
+  const { older = [], missing = [] } = status?.reports ?? {};
+  if (older.length > 0) parts.push(`An earlier pingd runs at ${someNames(older)}.`);
+  if (missing.length > 0) parts.push(`The findings of ${someNames(missing)} are old or missing.`);
   if (report !== null) {
     parts.push(report.leaving ? "This node is leaving the cluster."
       : `This node has been running for ${roughly(report.uptimeSeconds)}${

@@ -23,7 +23,7 @@ final class NodeFeatures: Sendable {
     let streams: StreamLimit
     let monitor: RequestMonitor
     private let trafficRoute: TrafficRoute
-    let reloads: ReloadResult = ReloadResult()
+    private let reloads: ReloadResult = ReloadResult()
     let relay: RequestRelay
     let sites: PublicRoute
     let certificates: CertificateDriver
@@ -78,7 +78,6 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         monitor = RequestMonitor(log: parts.accessLog)
-        trafficRoute = TrafficRoute(access: access, monitor: monitor)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         streams = proxy?.streams ?? StreamLimit()
         relay = RequestRelay(
@@ -93,6 +92,7 @@ final class NodeFeatures: Sendable {
         )
         forwarder = Forwarder(beside: relay, logger: logger)
         sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)
+        trafficRoute = TrafficRoute(access: access, monitor: monitor, sites: sites)
         certificates = CertificateDriver(
             access,
             editor: metadata,
@@ -146,6 +146,7 @@ final class NodeFeatures: Sendable {
             services: localServices,
             expected: expected,
             certificates: certificates,
+            editor: metadata,
             settings
         )
     }
@@ -176,7 +177,8 @@ final class NodeFeatures: Sendable {
             version: settings.version,
             monitor: monitor,
             queues: queues.watch,
-            expected: expected
+            expected: expected,
+            findings: diagnosis.findings
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)
@@ -220,6 +222,7 @@ final class NodeFeatures: Sendable {
                 case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
                 case .record: method.answered(by: records.answer)
                 case .view: method.answered(by: diagnosis.exchange.answer)
+                case .findings: method.answered(by: diagnosis.findings.answer)
                 case .traffic: method.answered(by: trafficRoute.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)
@@ -266,6 +269,12 @@ final class NodeFeatures: Sendable {
         localServices.membersChanged()
         certificates.membersChanged()
         eventsAndQueries.membersChanged()
+        diagnosis.timer.membersChanged()
+    }
+
+    func note(isReloaded: Bool) {
+        reloads.note(isReloaded: isReloaded)
+        diagnosis.timer.examineSoon()
     }
 
     /// Answers the requests that wait for a consumer's messages or for the delivery of a message.

@@ -122,7 +122,7 @@ extension MemberCause {
         case .unexplained:
             return "Check \(member) (\(place.address)), and ask the others with pingctl doctor."
         case .notReturned:
-            return "Start \(member) on \(host) again, or remove it with pingctl forget."
+            return "Start \(member) on \(host) again, or \(forgetting(member))."
         case .unresponsive:
             return "Check the process on \(host): it may be stopped, or lack CPU time or memory."
         case .udpBlocked:
@@ -132,14 +132,15 @@ extension MemberCause {
         case .unreachable:
             return "Check whether \(host) runs, then the network and the firewalls between."
         case .otherKey:
-            return "Compare the keys of \(member) with those of this node: pingctl keys."
+            return "Compare the keys of \(member) with those of the others; on each, pingctl keys "
+                + "lists them."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
         case .nameClaimed: return Self.renaming(place, observations)
         case .wrongAddress: return Self.readdressing(place, observations)
         case .selfImpaired: return "Check the CPU time and the memory of this machine."
         case .reportedByOthers:
             let witness = observations.witnesses.first.map { name in
-                "pingctl status \(ShellWord.option("--node", name)), or "
+                "pingctl status --local \(ShellWord.option("--node", name)), or "
             }
             return "To see the cause, run \(witness ?? "")pingctl doctor."
         }

@@ -85,6 +85,10 @@ struct MemberMetadata {
         members.first { $0.isCalled(JobTag.name) }?.value.string.flatMap { JobTag($0) }
     }
 
+    var findings: FindingTag? {
+        members.first { $0.isCalled(FindingTag.name) }?.value.string.flatMap { FindingTag($0) }
+    }
+
     var certificates: String? { members.first { $0.isCalled(CertificateTag.name) }?.value.string }
 
     /// The tags that have a text, in their order; nested ones have none.
@@ -119,6 +123,8 @@ package struct OwnMetadata: Equatable, Sendable {
     package var services: ServiceSummary?
     /// Is left out if the other tags leave no room, because earlier releases gave them that room.
     package var jobs: JobTag?
+    /// Is the first to be left out; other members then ask this node for its findings.
+    package var findings: FindingTag?
     /// The value of `CertificateTag`.
     private var certificates: String?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
@@ -132,6 +138,7 @@ package struct OwnMetadata: Equatable, Sendable {
         tags = members.filter { !NodeAdvertisement.reservedKeys.contains($0.key) }
         services = metadata?.services.map { ServiceSummary(initial: $0) }
         jobs = metadata?.jobs
+        findings = metadata?.findings
         announced = members.first { $0.isCalled(NodeAdvertisement.key) }?.value
     }
 
@@ -151,8 +158,9 @@ package struct OwnMetadata: Equatable, Sendable {
     }
 
     /// The bytes to gossip; none without tags, except in a Serf cluster.
-    var bytes: [UInt8] {
-        guard jobs == nil || announcesJobs else { return withoutJobs.bytes }
+    var bytes: [UInt8] { announceable.fittedBytes }
+
+    private var fittedBytes: [UInt8] {
         guard let services else { return bytes(services: nil) }
         let room: Int = roomBytes - bytes(services: "").count
         let value: String = services.value(within: room, hasLanes: hasLanes)
@@ -163,20 +171,20 @@ package struct OwnMetadata: Equatable, Sendable {
     }
 
     /// Whether other members learn that this node has a disk for jobs.
-    package var announcesJobs: Bool { jobs != nil && leastBytes <= roomBytes }
+    package var announcesJobs: Bool { announceable.jobs != nil }
 
     /// The bytes by which the operator's tags can grow; the services give way to them.
-    var leftBytes: Int {
-        max(0, Self.limitBytes - (announcesJobs ? self : withoutJobs).leastBytes)
-    }
+    var leftBytes: Int { max(0, Self.limitBytes - announceable.leastBytes) }
 
     private var leastBytes: Int {
         bytes(services: services?.value(within: 0, hasLanes: hasLanes)).count
     }
 
-    private var withoutJobs: OwnMetadata {
+    /// The same without the tags that have no room.
+    private var announceable: OwnMetadata {
         var metadata = self
-        metadata.jobs = nil
+        if metadata.leastBytes > roomBytes { metadata.findings = nil }
+        if metadata.leastBytes > roomBytes { metadata.jobs = nil }
         return metadata
     }
 
@@ -187,6 +195,9 @@ package struct OwnMetadata: Equatable, Sendable {
         }
         if let jobs {
             members.append(JSONTree.Member(key: JobTag.name, value: .string(jobs.value)))
+        }
+        if let findings {
+            members.append(JSONTree.Member(key: FindingTag.name, value: .string(findings.value)))
         }
         if let certificates {
             members.append(JSONTree.Member(key: CertificateTag.name, value: .string(certificates)))
@@ -256,8 +267,8 @@ package struct OwnMetadata: Equatable, Sendable {
     }
 
     private var bytesOfTagsAlone: Int {
-        var alone = withoutJobs
-        (alone.announced, alone.services, alone.certificates) = (nil, nil, nil)
+        var alone = OwnMetadata(startingWith: [], forSerf: isForSerf)
+        alone.tags = tags
         return alone.bytes.count
     }
 
@@ -274,7 +285,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
     package static let reservedKeys: [String] = [
-        key, ServiceTag.name, JobTag.name, CertificateTag.name,
+        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name,
     ]
 
     let hasLanes: Bool
@@ -347,12 +358,14 @@ package struct NodeAdvertisement: Equatable, Sendable {
         _ announcement: NodeAdvertisement?,
         services: ServiceSummary? = nil,
         jobs: JobTag? = nil,
+        findings: FindingTag? = nil,
         forSerf: Bool = false
     ) -> [UInt8] {
         var metadata = OwnMetadata(startingWith: tags, forSerf: forSerf)
         metadata.announce(announcement)
         metadata.services = services
         metadata.jobs = jobs
+        metadata.findings = findings
         return metadata.bytes
     }
 }

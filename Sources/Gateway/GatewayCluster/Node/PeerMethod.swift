@@ -20,6 +20,7 @@ package enum PeerMethod: String, CaseIterable {
     case read = "pingd.read"
     case record = "pingd.record"
     case view = "pingd.view"
+    case findings = "pingd.findings"
     case traffic = "pingd.traffic"
     case test = "pingd.test"
     case forget = "pingd.forget"
@@ -52,6 +53,7 @@ package enum PeerMethod: String, CaseIterable {
         case .read: Rules(bodyLimit: 8_192, replyLimit: 8 << 20, permission: .read)
         // The view of a healthy cluster has some hundred bytes.
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
+        case .findings: Rules(bodyLimit: 64, replyLimit: 256 << 10)
         case .traffic: Rules(bodyLimit: 64, replyLimit: 1 << 20)
         case .record:
             Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)

@@ -159,10 +159,7 @@ extension MemberTrouble {
             case "cause": cause = MemberCause(rawValue: try json.text(atMost: 64))
             case "reason": reason = try json.text(atMost: 512)
             case "advice": advice = try json.text(atMost: 512)
-            case "evidence":
-                evidence = try json.array(atMost: Self.sentences) { json throws(JSONError) in
-                    try json.text(atMost: 512)
-                }
+            case "evidence": evidence = try json.texts(atMost: Self.sentences, ofBytes: 512)
             default: try json.skip()
             }
         }
@@ -170,58 +167,10 @@ extension MemberTrouble {
     }
 }
 
-extension FindingBody {
-    fileprivate init(from json: inout JSONReader) throws(JSONError) {
-        self.init(code: "", severity: Severity.note.rawValue, summary: "", advice: "")
-        try json.enterObject()
-        while let key = try json.nextKey() {
-            switch key {
-            case "code": code = try json.text(atMost: 64)
-            case "severity":
-                severity = (Severity(rawValue: try json.text(atMost: 16)) ?? .note).rawValue
-            case "subject": subject = try json.text(atMost: 512)
-            case "summary": summary = try json.text(atMost: 512)
-            case "advice": advice = try json.text(atMost: 512)
-            case "evidence":
-                evidence = try json.array(atMost: 8) { json throws(JSONError) in
-                    try json.text(atMost: 512)
-                }
-            default: try json.skip()
-            }
-        }
-    }
-}
-
 extension JSONReader {
-    /// Reads a string, and cuts off what is longer than `limit` bytes.
-    fileprivate mutating func text(atMost limit: Int) throws(JSONError) -> String {
-        let text = try string()
-        guard text.utf8.count > limit else { return text }
-        return String(decoding: text.utf8.prefix(limit), as: UTF8.self)
-    }
-
-    /// Reads an array, and leaves out what comes after `limit` elements.
-    fileprivate mutating func array<Element>(
-        atMost limit: Int,
-        _ element: (inout JSONReader) throws(JSONError) -> Element
-    ) throws(JSONError) -> [Element] {
-        var elements: [Element] = []
-        try enterArray()
-        while try nextElement() {
-            if elements.count < limit {
-                elements.append(try element(&self))
-            } else {
-                try skip()
-            }
-        }
-        return elements
-    }
-
     fileprivate mutating func names(atMost limit: Int = ClusterView.nameLimit) throws(JSONError)
         -> [String]
     {
-        try array(atMost: limit) { json throws(JSONError) in
-            try json.text(atMost: 1_024)
-        }
+        try texts(atMost: limit, ofBytes: 1_024)
     }
 }

@@ -11,10 +11,11 @@ package import Journal
 package struct DiagnosisRoutes: Sendable {
     package let exchange: ViewExchange
     package let trials: TrialExchange
+    package let findings: OwnFindings
+    package let timer: ExaminationTimer
+    private let others: MemberFindings
     private let foreign: ForeignViews
     private let examination: SelfExamination
-    private let recorder: FindingRecorder = FindingRecorder()
-    private let interval: Duration
 
     package init(
         _ access: NodeAccess,
@@ -29,9 +30,9 @@ package struct DiagnosisRoutes: Sendable {
         services: LocalServices,
         expected: ExpectedServices,
         certificates: CertificateDriver,
+        editor: MetadataEditor,
         _ settings: GatewaySettings
     ) {
-        interval = settings.examinationInterval
         foreign = ForeignViews(access, settings.envelope)
         examination = SelfExamination(
             access: access,
@@ -48,13 +49,16 @@ package struct DiagnosisRoutes: Sendable {
             expected: expected,
             certificates: certificates
         )
+        findings = OwnFindings(examination, editor: editor)
+        timer = ExaminationTimer(findings, interval: settings.examinationInterval)
+        others = MemberFindings(access)
         trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)
     }
 
     package func add(to routes: inout Router) {
         let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
-        StatusRoute(examination: examination, witnesses: witnesses, version: exchange.version)
+        StatusRoute(own: findings, others: others, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
         let doctor = Doctor(
             examination: examination,
@@ -65,9 +69,9 @@ package struct DiagnosisRoutes: Sendable {
         DoctorRoute(doctor).add(to: &routes)
     }
 
-    /// Begins to sample the counters whose growth is a finding, and to record findings.
+    /// Begins to sample the counters whose growth is a finding, and the regular examinations.
     package func start() {
         examination.recent.follow(examination.access, examination.counts)
-        recorder.follow(examination, every: interval)
+        timer.start()
     }
 }

@@ -95,7 +95,7 @@ struct FaultReport: Sendable {
                     + "is probably cut."
                 : "\(others) refuse connections from \(name), and no member answers; a firewall "
                     + "rejects them, or all their programs have ended.",
-            advice: "Check the network and the firewall of this machine"
+            advice: "Check the network and the firewall of \(name)"
                 + (isSilent ? "." : ", and whether the other members run."),
             evidence: evidence
         )

@@ -34,6 +34,8 @@ struct SelfExamination: Sendable {
         var told: [FindingBody] = []
         /// This node's part, until `status` or the doctor adds what other members have.
         var queues: QueueReport?
+        /// What the other members have found; only `status` asks for that.
+        var reports: MemberReports?
 
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
@@ -46,6 +48,8 @@ struct SelfExamination: Sendable {
                 if case .detour(let relay) = $0 { .detour(relay) } else { .unreachable }
             }
             facts.routes = .known(RouteFacts(of: report.name, lanes, linksAreTested: areTested))
+            facts.shared = reports?.findings ?? []
+            facts.gaps = reports?.unchecked ?? []
             facts.unansweredJoins = unansweredJoins
             facts.refusedReturns = .known([report.name: refusedReturns])
             return facts

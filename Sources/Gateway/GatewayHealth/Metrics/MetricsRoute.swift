@@ -31,6 +31,7 @@ package struct MetricsRoute: Sendable {
     /// `nil` for an observer.
     let queues: QueueWatch?
     let expected: ExpectedServices?
+    let findings: OwnFindings?
 
     package init(
         roster: Roster,
@@ -41,7 +42,8 @@ package struct MetricsRoute: Sendable {
         version: String,
         monitor: RequestMonitor = RequestMonitor(),
         queues: QueueWatch? = nil,
-        expected: ExpectedServices? = nil
+        expected: ExpectedServices? = nil,
+        findings: OwnFindings? = nil
     ) {
         self.roster = roster
         self.access = access
@@ -52,6 +54,7 @@ package struct MetricsRoute: Sendable {
         self.monitor = monitor
         self.queues = queues
         self.expected = expected
+        self.findings = findings
     }
 
     package func add(to router: inout Router) {
@@ -82,6 +85,7 @@ package struct MetricsRoute: Sendable {
         roster.servicesSoFar.write(to: &writer)
         monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
         writer.write(expected?.all ?? [])
+        findings?.write(to: &writer)
         if queues != nil { QueueMetrics(of: roster.localName, found.queues).write(to: &writer) }
         registry.write(to: &writer)
         writer.write(counts.now(with: found.report))

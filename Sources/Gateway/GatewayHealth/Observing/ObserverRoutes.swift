@@ -108,7 +108,8 @@ package struct ObserverRoutes: Sendable {
     }
 
     private func status(_ request: Request) throws(Problem) -> Response {
-        try request.query.allow()
+        // An observer has only its own view.
+        try request.query.allow("local")
         let round: ClusterObserver.Round? = observer.latestRound
         let found: ObserverDiagnosis = ObserverDiagnosis(round, roster, history)
         let members: RosterSnapshot = found.members

@@ -283,6 +283,11 @@ package final class Feed: Sendable {
     /// Why messages cannot be stored at the moment; `nil` without trouble or without a journal.
     package var trouble: JournalError? { inboxStore?.trouble }
 
+    /// Sets the function that runs when `trouble` begins.
+    package func whenTroubled(_ hook: @escaping @Sendable () -> Void) {
+        inboxStore?.whenTroubled(hook)
+    }
+
     /// Finds out why messages cannot be stored, also if none has come since; calls `completion` at
     /// once or on the journal's thread.
     package func findTrouble(_ completion: @escaping @Sendable (JournalError?) -> Void) {

@@ -62,6 +62,7 @@ package final class InboxStore: Sendable {
         var trouble: JournalError?
         /// The position in each peer's lane up to which all messages are stored.
         var positions: [String: LanePosition]
+        var whenTroubled: (@Sendable () -> Void)?
         var whenStored: (@Sendable ([InboxPage.Entry]) -> Void)?
         var lost: UInt64 = 0
         var repeated: UInt64 = 0
@@ -90,6 +91,11 @@ package final class InboxStore: Sendable {
     /// It runs on the journal's thread.
     func whenStored(_ hook: @escaping @Sendable ([InboxPage.Entry]) -> Void) {
         state.withLock { $0.whenStored = hook }
+    }
+
+    /// Sets the function that runs when messages begin to fail to be stored.
+    func whenTroubled(_ hook: @escaping @Sendable () -> Void) {
+        state.withLock { $0.whenTroubled = hook }
     }
 
     /// The position in a peer's lane up to which all messages are stored.
@@ -263,6 +269,7 @@ package final class InboxStore: Sendable {
         }
         if isNews {
             logger.error("messages cannot be stored", metadata: ["reason": "\(error)"])
+            state.withLock { $0.whenTroubled }?()
         }
         for arrival in lost { arrival.completion?(nil) }
         guard error.canGoOn else { return }

@@ -150,7 +150,7 @@ extension CertificateTable {
     private func reason(ofWaitFor action: HostPlan.Action, at now: Int64) -> (String, String) {
         switch (action, delay) {
         case (.order(by: name), .noRoomForTag?):
-            ("the tags leave no room for pingd.acme", "Shorten the tags of this node, and reload.")
+            ("the tags leave no room for pingd.acme", "Shorten the tags of \(name), and reload.")
         case (.order(by: name), .clusterNotFound?):
             (
                 "this node has not found its cluster",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Reactor
 import ServiceRouting
 
 /// The services that have lost a registered instance, because it crashed or was not renewed.
@@ -11,8 +12,15 @@ struct ExpiredInstances: Sendable {
     private static let memory: Duration = .seconds(600)
     private static let limit: Int = 64
 
+    struct Loss: Equatable, Sendable {
+        let id: InstanceID
+        let at: Instant
+        /// The same time in seconds since 1970, for the journal.
+        var unixSeconds: Int64 = WallClock.microseconds / 1_000_000
+    }
+
     /// The last loss of each service that has had no new instance here since.
-    private var latest: [ServiceName: (id: InstanceID, at: Instant)] = [:]
+    private(set) var latest: [ServiceName: Loss] = [:]
     private var times: [ServiceName: [Instant]] = [:]
 
     /// Ignores a drained instance, and one whose successor has come since its last renewal.
@@ -21,13 +29,20 @@ struct ExpiredInstances: Sendable {
             !others.contains(where: { ($0.registered?.first ?? renewal) > renewal })
         else { return }
         let service = instance.name.service
-        latest[service] = (instance.name.id, now)
+        latest[service] = Loss(id: instance.name.id, at: now)
         if latest.count > Self.limit, let oldest = latest.min(by: { $0.value.at < $1.value.at }) {
             latest[oldest.key] = nil
         }
         times = recent(at: now)
         guard times[service] != nil || times.count < Self.limit else { return }
         times[service] = (times[service, default: []] + [now]).suffix(Self.limit)
+    }
+
+    /// Takes a loss from before the node's start.
+    mutating func restore(_ name: InstanceName, lostAt seconds: Int64, at now: Instant) {
+        let age = Duration.seconds(max(0, WallClock.microseconds / 1_000_000 - seconds))
+        let time = now + (.zero - min(age, Self.memory))
+        latest[name.service] = Loss(id: name.id, at: time, unixSeconds: seconds)
     }
 
     /// A new instance has come; the service's losses still count.

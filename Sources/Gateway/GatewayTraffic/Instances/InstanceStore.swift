@@ -8,7 +8,7 @@ import Logging
 import ServiceRouting
 import Synchronization
 
-/// Keeps registrations and persistent drains in the journal, for `LocalServices`.
+/// Keeps registrations, persistent drains and lost instances in the journal, for `LocalServices`.
 package final class InstanceStore: Sendable {
     private let journal: JournalStore
     /// The rows as they are once all writes have succeeded.
@@ -49,7 +49,8 @@ package final class InstanceStore: Sendable {
         at now: Instant,
         _ logger: Logger
     ) {
-        for (name, row) in rows.withLock({ $0 }) {
+        let stored = rows.withLock { $0 }
+        for (name, row) in stored where !row.isLoss {
             do throws(Problem) {
                 for body in [row.registration, row.nextRegistration].compactMap(\.self) {
                     let registration: Registration = try Registration(
@@ -72,12 +73,21 @@ package final class InstanceStore: Sendable {
                 )
             }
         }
+        for (name, row) in stored where row.isLoss {
+            table.expired.restore(name, lostAt: Int64(clamping: row.number), at: now)
+        }
     }
 
     /// Writes what has changed, in the background.
     func save(_ table: InstanceTable) {
         var wanted: [InstanceName: StoredInstance] = [:]
         for instance in table.all { wanted[instance.name] = Self.row(of: instance) }
+        for (service, loss) in table.expired.latest
+        where wanted[InstanceName(service, loss.id)] == nil {
+            var row = StoredInstance(service: service.text, id: loss.id.text)
+            row.number = UInt64(clamping: loss.unixSeconds)
+            wanted[InstanceName(service, loss.id)] = row
+        }
         rows.withLock { rows in
             guard wanted != rows else { return }
             let drained: [InstanceName] = rows.compactMap {

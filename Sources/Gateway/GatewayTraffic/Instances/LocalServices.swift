@@ -123,9 +123,13 @@ package final class LocalServices: Sendable {
         }
     }
 
-    /// Changes what is remembered of lost instances, which no member or journal has to learn.
+    /// Changes what is remembered of lost instances, which no member has to learn.
     func changeLosses<Value: Sendable>(_ body: (inout ExpiredInstances) -> Value) -> Value {
-        state.withLock { body(&$0.table.expired) }
+        state.withLock { state in
+            let former = state.table.expired.latest
+            defer { if state.table.expired.latest != former { store?.save(state.table) } }
+            return body(&state.table.expired)
+        }
     }
 
     /// Registers an instance, or renews it; returns whether it is new.

@@ -97,9 +97,11 @@ package final class RequestRelay: Sendable {
         _ request: Request,
         _ client: StreamedExchange,
         front: any RelayFront,
-        to destination: Destination
+        to destination: Destination,
+        for site: SiteKey? = nil
     ) -> StreamedReply {
         var record: RequestRecord = RequestRecord(.request(request))
+        record.site = site
         record.forwardedClient = front.forwardedClient
         if case .service(let name) = destination { record.service = name }
         let hops: ForwardLimit = ForwardLimit(request, hops: hops(to: destination))

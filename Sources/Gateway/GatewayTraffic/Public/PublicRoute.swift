@@ -63,6 +63,13 @@ package final class PublicRoute: Sendable {
     /// The time of the start, or of the last reload.
     var givenAt: Instant { sources.withLock(\.givenAt) }
 
+    /// Whether each site is in maintenance.
+    var maintenance: [SiteKey: Bool] {
+        let rules: Rules = rules.withLock { $0 }
+        let sites = rules.sites.keys.map { ($0.key, rules.settings.isInMaintenance($0.host)) }
+        return Dictionary(sites) { first, _ in first }
+    }
+
     package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
         rules.withLock { $0 }.settings.balancers.contains(peer)
     }
@@ -168,8 +175,9 @@ package final class PublicRoute: Sendable {
             {
                 return answer(request, front, redirect.response(to: request, at: host), error: nil)
             }
+            let site: SiteKey? = found?.site.keys.first { $0.service == service }
             guard !rules.isPlain, let host = found?.host else {
-                return relay.relay(request, client, front: front, to: .service(service))
+                return relay.relay(request, client, front: front, to: .service(service), for: site)
             }
             let pages: ErrorPages = rules.settings.pages
             if !isChallenge, rules.settings.isInMaintenance(host) {
@@ -179,7 +187,7 @@ package final class PublicRoute: Sendable {
             let own: any RelayFront =
                 stickiness == nil && pages.byHost.isEmpty
                 ? front : SiteFront(front, of: request, at: host, to: service, stickiness, pages)
-            return relay.relay(request, client, front: own, to: .service(service))
+            return relay.relay(request, client, front: own, to: .service(service), for: site)
         }
     }
 

@@ -60,8 +60,13 @@ struct SiteTable: Sendable {
     struct Site: Sendable {
         /// The longest prefix comes first.
         private let entries: [(prefix: String, loose: LoosePath?, service: ServiceName)]
+        /// What the requests count for, one for each service.
+        let keys: [SiteKey]
 
         fileprivate init(_ publications: [Publication]) {
+            keys = Dictionary(grouping: publications, by: \.service).map { service, places in
+                SiteKey(places[0].host + (places.count == 1 ? places[0].prefix : ""), service)
+            }
             entries = publications.sorted { $0.prefix.utf8.count > $1.prefix.utf8.count }
                 .map { ($0.prefix, LoosePath($0.prefix), $0.service) }
         }
@@ -90,6 +95,11 @@ struct SiteTable: Sendable {
     init(_ publications: [Publication], redirected: [String] = []) {
         sites = Dictionary(grouping: publications, by: \.host).mapValues { Site($0) }
             .merging(redirected.map { ($0, Site([])) }) { published, _ in published }
+    }
+
+    /// The keys of all sites, each with its published host.
+    var keys: [(host: String, key: SiteKey)] {
+        sites.flatMap { host, site in site.keys.map { (host, $0) } }
     }
 
     /// The site of a `Host`, with the host's name in its canonical form.

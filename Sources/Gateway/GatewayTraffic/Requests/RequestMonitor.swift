@@ -31,6 +31,8 @@ package final class RequestMonitor: Sendable {
     private let onset: AsyncStream<Void>.Continuation
     private let log: AccessLog
     private let tallies: Mutex<TrafficTable> = Mutex(TrafficTable())
+    private let sites: Mutex<[SiteKey: RequestTally]> = Mutex([:])
+    private let failed: Mutex<FailedRequests> = Mutex(FailedRequests())
     private let flaps: Mutex<FlapTable> = Mutex(FlapTable())
 
     package init(log: AccessLog = AccessLog()) {
@@ -41,6 +43,15 @@ package final class RequestMonitor: Sendable {
     package var readings: Readings { Readings(Self.metrics, of: self) }
     var table: TrafficTable { tallies.withLock { $0 } }
 
+    var latestFailures: [FailedRequests.Entry] {
+        failed.withLock { $0 }.latest(at: WallClock.microseconds / 1_000)
+    }
+
+    /// The requests of the last minute, for each site that has had any.
+    func siteFigures(at now: Instant) -> [SiteKey: RequestFigures] {
+        sites.withLock { $0 }.mapValues { $0.lastMinute(at: now) }
+    }
+
     /// Takes a request or a connection that has ended.
     func note(_ record: RequestRecord) {
         if !record.isCounted { count(record) }
@@ -48,7 +59,8 @@ package final class RequestMonitor: Sendable {
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
-    func noteRepeated(at key: TrafficKey, after failure: RequestFailure) {
+    func noteRepeated(at key: TrafficKey, for site: SiteKey?, after failure: RequestFailure) {
+        remember(failure, at: key, for: site, isRepeated: true)
         add(RequestResult(status: 0, failure: failure), to: key, at: MonotonicClock.now)
     }
 
@@ -72,7 +84,14 @@ package final class RequestMonitor: Sendable {
             let wait: Duration? = record.response.map { $0.at - start }
             return RequestResult(status: record.status ?? 0, failure: failure, wait: wait)
         }
-        add(result(since: record.start), to: TrafficKey(service), at: now)
+        let whole: RequestResult = result(since: record.start)
+        add(whole, to: TrafficKey(service), at: now)
+        if let site = record.site {
+            sites.withLock { _ = $0[site, default: RequestTally()].add(whole, at: now) }
+        }
+        if let failure {
+            remember(failure, at: TrafficKey(service, record.instance), for: record.site)
+        }
         guard let instance = record.instance else { return }
         // The time that another instance has wasted does not count against this one.
         let start: Instant = record.response?.attempt ?? record.start
@@ -81,6 +100,18 @@ package final class RequestMonitor: Sendable {
 
     private func add(_ result: RequestResult, to key: TrafficKey, at now: Instant) {
         if tallies.withLock({ $0.add(result, to: key, at: now) }) { onset.yield() }
+    }
+
+    private func remember(
+        _ failure: RequestFailure,
+        at key: TrafficKey,
+        for site: SiteKey?,
+        isRepeated: Bool = false
+    ) {
+        var entry = FailedRequests.Entry(at: WallClock.microseconds / 1_000, key, failure)
+        entry.site = site?.place
+        entry.isRepeated = isRepeated
+        failed.withLock { $0.add(entry) }
     }
 
     /// Forgets the instances that are gone, and returns the rest; each self-examination calls it.
@@ -93,6 +124,7 @@ package final class RequestMonitor: Sendable {
         }
         let now: Instant = MonotonicClock.now
         tallies.withLock { $0.prune(keeping: listed, at: now) }
+        sites.withLock { $0 = $0.filter { now - $1.lastUse < .seconds(60) } }
         let recent: FlapTable = flaps.withLock { flaps in
             flaps.prune(at: now)
             return flaps

@@ -28,6 +28,7 @@ struct RequestRecord: Sendable {
     var forwardedClient: String?
     /// Only a name that a member or a setting has, so that clients cannot make up names.
     var service: ServiceName?
+    var site: SiteKey?
     /// Where the last attempt went.
     var instance: InstanceKey?
     var attempts: Int = 0
@@ -69,6 +70,7 @@ struct RequestRecord: Sendable {
         guard let service, let instance else { return }
         monitor.noteRepeated(
             at: TrafficKey(service, instance),
+            for: site,
             after: RequestFailure(problem.body.code, reason)
         )
     }

@@ -17,18 +17,19 @@ import Synchronization
 package final class TrafficRoute: Sendable {
     /// Members that are asked; the others are named as not known.
     private static let memberLimit: Int = 128
-    /// Rows from which no further report is added.
-    private static let rowLimit: Int = 10_000
     /// How long the members may take, and for how long clients share one round of calls.
     private static let timeout: Duration = .seconds(1)
     private static let deadline: Deadline = Deadline(.seconds(5), or: .nodeNotReached)
 
     private let access: NodeAccess
     private let monitor: RequestMonitor
+    private let sites: PublicRoute
     private let round: Mutex<(start: Instant, sum: Task<TrafficBody, Never>)?> = Mutex(nil)
 
-    package init(access: NodeAccess, monitor: RequestMonitor) {
-        (self.access, self.monitor) = (access, monitor)
+    package init(access: NodeAccess, monitor: RequestMonitor, sites: PublicRoute) {
+        self.access = access
+        self.monitor = monitor
+        self.sites = sites
     }
 
     package func add(to router: inout Router) {
@@ -38,7 +39,13 @@ package final class TrafficRoute: Sendable {
     /// Answers the method `pingd.traffic`.
     package func answer(_: [UInt8], _: CallRequest) -> [UInt8] { own.json }
 
-    private var own: TrafficReport { TrafficReport(monitor.table, at: MonotonicClock.now) }
+    private var own: TrafficReport {
+        let now = MonotonicClock.now
+        var report = TrafficReport(monitor.table, at: now)
+        report.setSites(sites.maintenance, monitor.siteFigures(at: now))
+        report.failures = monitor.latestFailures
+        return report
+    }
 
     private func traffic(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
@@ -66,36 +73,11 @@ package final class TrafficRoute: Sendable {
             body: [],
             within: Self.timeout
         )
-        var sum: [TrafficKey: RequestFigures] = [:]
-        var (gateways, notKnown): ([String], [String]) = ([], [])
-        func add(_ report: TrafficReport?, of name: String) {
-            guard let report, sum.count < Self.rowLimit else { return notKnown.append(name) }
-            if !report.isComplete { notKnown.append(name) }
-            if !report.figures.isEmpty { gateways.append(name) }
-            for (key, row) in report.figures { sum[key, default: RequestFigures()].include(row) }
-        }
-        add(own, of: access.roster.localName)
+        var sum = TrafficSum()
+        sum.add(own, of: access.roster.localName)
         for name in others.map(\.name) {
-            add(replies[name].flatMap { try? TrafficReport(json: $0.get()) }, of: name)
+            sum.add(replies[name].flatMap { try? TrafficReport(json: $0.get()) }, of: name)
         }
-        let rows: [TrafficBody.Row] = sum.sorted { $0.key < $1.key }.map(Self.row)
-        return TrafficBody(
-            services: rows.filter { $0.member == nil },
-            instances: rows.filter { $0.member != nil },
-            gateways: gateways.sorted(),
-            notKnown: notKnown.sorted()
-        )
-    }
-
-    private static func row(_ key: TrafficKey, _ figures: RequestFigures) -> TrafficBody.Row {
-        var row: TrafficBody.Row = TrafficBody.Row(
-            service: key.service.text,
-            requests: figures.requests,
-            errors: figures.failures,
-            perSecond: figures.perSecond
-        )
-        (row.member, row.id) = (key.instance?.member, key.instance?.id?.text)
-        (row.p50Ms, row.p99Ms) = (figures.times.percentile(50), figures.times.percentile(99))
-        return row
+        return sum.body
     }
 }

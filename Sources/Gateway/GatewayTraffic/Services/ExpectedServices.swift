@@ -45,6 +45,9 @@ package final class ExpectedServices: Sendable {
         return Response(json: RetirementBody(service: name.text, retired: wasLost))
     }
 
+    /// Whether this node has sites or forwards.
+    package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
+
     /// One for each service that is expected, or has an instance here; sorted by name.
     package var all: [ServiceExpectation] {
         let now = MonotonicClock.now

@@ -4,7 +4,7 @@
 package struct StoredInstance: Equatable, Sendable {
     package let service: String
     package let id: String
-    /// Orders the registrations of a service.
+    /// Orders the registrations of a service; of a loss, its time in seconds since 1970.
     package var number: UInt64 = 0
     /// The body of the request; `nil` for an instance of the settings.
     package var registration: [UInt8]?
@@ -13,6 +13,9 @@ package struct StoredInstance: Equatable, Sendable {
     package var isReplacing: Bool = false
     package var isDrained: Bool = false
     package var replacedBy: String?
+
+    /// Whether the instance has crashed or expired; earlier releases ignore such a row.
+    package var isLoss: Bool { registration == nil && !isDrained && replacedBy == nil }
 
     package init(service: String, id: String) { (self.service, self.id) = (service, id) }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 
 /// Findings as paragraphs: what is wrong, since when, and what to do.
@@ -48,11 +49,21 @@ struct FindingReport {
         page.addEmptyLine()
         page.add(Self.summary(of: finding), behind: label, colour: colour)
         let since = finding.since.map { " since \(ElapsedTime.since($0, now: now))" } ?? ""
-        page.add(finding.code + since, behind: margin)
+        page.add(finding.code + since + source(of: finding), behind: margin)
         if showsEvidence {
             for sentence in finding.evidence { page.add(sentence, behind: margin + "- ") }
         }
         if !finding.advice.isEmpty { page.add(finding.advice, behind: margin) }
+    }
+
+    /// Names the other members that have the finding, and the age of words that are not new.
+    private func source(of finding: FindingBody) -> String {
+        guard let members = finding.reportedBy else { return "" }
+        guard let time = finding.reportedAt else { return ", also reported by \(members.inWords)" }
+        let ages = [time, now].compactMap(Timestamp.unixMilliseconds(rfc3339:))
+        let isOld = ages.count == 2 && ages[1] - ages[0] > 5_000
+        return ", reported by \(members.inWords)"
+            + (isOld ? " \(ElapsedTime.since(time, now: now)) ago" : "")
     }
 
     /// Names the member first, unless the sentence names it.

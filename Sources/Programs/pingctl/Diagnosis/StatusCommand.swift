@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Findings
 import GatewayAPI
 import JSONText
 
@@ -11,15 +12,19 @@ struct StatusCommand: TableCommand {
         abstract: "Shows whether the cluster is healthy, and how to solve each problem.",
         discussion: """
             The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
-            known. This is the view of one node; pingctl doctor tests the links between all.
+            known. Any node shows the findings of all members; pingctl doctor also tests their links.
 
             EXAMPLES
               pingctl status
-              pingctl status --node web2
+              pingctl status --local
+              pingctl status --local --node web2
               pingctl status -o json
               pingctl status --url http://10.0.0.1:8946 --url http://10.0.0.2:8946
             """
     )
+
+    @Flag(help: "Shows only what the node finds itself, without the findings of other members.")
+    var local: Bool = false
 
     @OptionGroup(title: "Output")
     var output: OutputOptions
@@ -32,8 +37,17 @@ struct StatusCommand: TableCommand {
             environment: session.environment,
             isRelayed: true
         )
-        var answers = try GatewayClient.askEach(clients, "/status", for: StatusBody.self)
+        let target = local ? "/status?local=true" : "/status"
+        var answers = try GatewayClient.askEach(clients, target, for: StatusBody.self)
         for (index, client) in clients.enumerated() {
+            // An earlier release has only its own view, and refuses the parameter.
+            if local, case .failure(.problem) = answers[index].result {
+                answers[index] = try GatewayClient.askEach(
+                    [client],
+                    "/status",
+                    for: StatusBody.self
+                )[0]
+            }
             guard case .failure(let error) = answers[index].result, error.isUnknownPath else {
                 continue
             }
@@ -73,12 +87,22 @@ struct StatusCommand: TableCommand {
                 + "\(counts.left) left",
             behind: "members  "
         )
-        if status.ok, !node.address.isEmpty, counts.alive > 1 {
-            report.add("this node's view; pingctl doctor asks all members", behind: "scope    ")
+        if !node.address.isEmpty, counts.alive > 1 {
+            report.add(status.reports.map(scope) ?? "this node's view", behind: "scope    ")
         }
         for finding in status.findings { report.add(finding, showsEvidence: false) }
         report.add(unchecked: status.unchecked ?? [])
         return report.text
+    }
+
+    private static func scope(_ reports: StatusBody.Reports) -> String {
+        let (older, missing) = (reports.older, reports.missing)
+        return [
+            "the findings of \(quantity(reports.current, "member"))",
+            older.isEmpty ? nil : "with an earlier pingd: \(listed(older))",
+            missing.isEmpty ? nil : "old or missing: \(listed(missing))",
+            reports.unable == 0 ? nil : "\(reports.unable) cannot report any",
+        ].compactMap(\.self).joined(separator: "; ")
     }
 }
 

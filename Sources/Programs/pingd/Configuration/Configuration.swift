@@ -281,7 +281,7 @@ extension Configuration {
         // With `--join-once` the daemon joins as soon as the node runs.
         settings.join = joinOnce ? [] : node.join
         var holding = settings
-        holding.metadata = metadata(announcing: announcement, jobs: jobTag)
+        holding.metadata = metadata(announcing: announcement, withOptionalTags: true)
         // Small packets may have room for the other tags alone.
         return holding.impossibleSetting == nil ? holding : settings
     }
@@ -355,14 +355,18 @@ extension Configuration {
         )
     }
 
-    private func metadata(announcing announcement: NodeAdvertisement?, jobs: JobTag? = nil)
+    private func metadata(
+        announcing announcement: NodeAdvertisement?,
+        withOptionalTags: Bool = false
+    )
         -> [UInt8]
     {
         NodeAdvertisement.metadata(
             tags: tags,
             announcement,
             services: serviceSettings.initialTag,
-            jobs: jobs,
+            jobs: withOptionalTags ? jobTag : nil,
+            findings: withOptionalTags && node.lanes ? .nothing : nil,
             forSerf: serf
         )
     }

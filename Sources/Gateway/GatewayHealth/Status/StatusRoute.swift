@@ -12,11 +12,12 @@ import LinkDiagnosis
 import Memberlist
 import Reactor
 
-/// `GET /status`: whether anything is wrong, as this node sees it.
+/// `GET /status`: whether anything is wrong in the cluster, or with `local` as this node sees it.
 struct StatusRoute: Sendable {
     private static let deadline = Deadline(.seconds(5), or: .nodeNotReached, cancelsWork: true)
 
-    let examination: SelfExamination
+    let own: OwnFindings
+    let others: MemberFindings
     let witnesses: WitnessInquiry
     let version: String
 
@@ -25,20 +26,23 @@ struct StatusRoute: Sendable {
     }
 
     private func status(_ request: Request) async throws(Problem) -> Response {
-        try request.query.allow()
-        var found = try await examination.examine()
-        let own: SelfExamination.Result = found
-        async let told: [FindingBody] = witnesses.explain(own.services, in: own.roster)
-        async let queues: QueueReport? = usedQueues(beside: own.queues)
-        found.troubles = await witnesses.explain(own.troubles, in: own.roster)
-        (found.told, found.queues) = await (told, queues)
-        let body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
+        try request.query.allow("local")
+        let isLocal = try request.query.flag("local") == true
+        async let reports: MemberReports? = isLocal ? nil : others.collect()
+        var found = try await own.examine()
+        let first: SelfExamination.Result = found
+        async let told: [FindingBody] = witnesses.explain(first.services, in: first.roster)
+        async let queues: QueueReport? = usedQueues(beside: first.queues)
+        found.troubles = await witnesses.explain(first.troubles, in: first.roster)
+        (found.told, found.queues, found.reports) = await (told, queues, reports)
+        var body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
+        body.findings = own.dated(body.findings)
         return Response(json: body, capacity: 1_024)
     }
 
     private func usedQueues(beside own: QueueReport?) async -> QueueReport? {
         guard let own else { return nil }
-        return await examination.queues.watch.usedQueues(beside: own)
+        return await self.own.examination.queues.watch.usedQueues(beside: own)
     }
 }
 
@@ -61,6 +65,7 @@ extension StatusBody {
             findings: assessment.findings,
             unchecked: assessment.unchecked
         )
+        reports = found.reports?.coverage
     }
 }
 

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+// The published sites, each with its instances and its latest failed requests.
+
+const sites = (() => {
+  /* Elements that stay are kept, so that they stay open. */
+  let items = new Map();
+
+  const certificateError = host => findings().some(finding => finding.severity === "error"
+    && finding.code.startsWith("certificate-") && finding.subject === host);
+
+  /* The tone and the word for a site; `service` is missing if no member has an instance. */
+  const stateOf = ({ site, gateways, inMaintenance, figures }, service, isComplete) => {
+    if (inMaintenance.length === gateways.length) return ["left", "maintenance"];
+    if (!(service?.healthy > 0)) {
+      return (service ? service.notKnown : !isComplete) ? ["left", "not known"] : ["dead", "down"];
+    }
+    if (certificateError(site.split("/")[0])) return ["dead", "no certificate"];
+    if (figures.errors > figures.requests / 2) return ["dead", "failing"];
+    return isFailing(figures) ? ["suspect", "errors"] : ["alive", "up"];
+  };
+
+  const siteItem = (key, { site, service, state: [tone, word] }, traffic) => {
+    const item = items.get(key) ?? make("li", {}, make("details", {}, make("summary"), make("div")));
+    const name = site.figures.service;
+    const isAll = traffic.isComplete && traffic.sitesNotKnown.length === 0;
+    item.querySelector("summary").replaceChildren(
+      make("span", { class: `badge ${tone}` }, word),
+      make("strong", { class: "mono" }, shown(site.site, 120)),
+      make("span", { class: "muted" }, `${shown(name, 63)}: `, service
+        ? `${number(service.healthy)} of ${number(service.instances.length)} healthy`
+        : "no instance", ` · at ${someNames(site.gateways)}`),
+      figuresOf(site.figures.requests > 0 ? site.figures : undefined, isAll));
+    item.querySelector("div").replaceChildren(
+      service ? instanceList(service, traffic)
+        : make("p", {}, `No member has an instance of the service ${shown(name, 63)}.`),
+      traffic.failureList(`site ${key}`, each => each.site === site.site && each.service === name));
+    return item;
+  };
+
+  /* `list` has the services; `isComplete` says that the instances of all members are known. */
+  const show = (list, isComplete, traffic) => {
+    if (traffic === null) {
+      put($("sites-note"), "not known");
+      $("site-list").replaceChildren();
+      return overview.set("sites", $("sites").hidden ? null : { label: "Sites" });
+    }
+    const byName = new Map(list.map(service => [service.name, service]));
+    const all = traffic.sites.map(site => {
+      const service = byName.get(site.figures.service);
+      return { site, service, state: stateOf(site, service, isComplete) };
+    });
+    const rank = ({ state: [tone] }) => ["dead", "suspect", "left", "alive"].indexOf(tone);
+    const silent = [...traffic.notKnown, ...traffic.sitesNotKnown];
+    // Sites that were shown do not vanish with their gateways.
+    if (all.length > 0 || silent.length + countMissing() === 0) $("sites").hidden = all.length === 0;
+    put($("sites-note"), [
+      all.length > 0 ? "requests of the last minute, at all gateways" : "no gateway answers",
+      silent.length > 0 ? `the sites of ${someNames(silent)} are not known` : "",
+      all.length > LIMITS.sites ? `${LIMITS.sites} of ${number(all.length)} are shown` : "",
+    ].filter(Boolean).join("; "));
+    items = new Map(all.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.sites).map(each => {
+      const key = JSON.stringify([each.site.site, each.site.figures.service]);
+      return [key, siteItem(key, each, traffic)];
+    }));
+    $("site-list").replaceChildren(...items.values());
+    overview.set("sites", $("sites").hidden ? null
+      : { label: "Sites", states: all.length > 0 ? all.map(each => each.state) : undefined });
+  };
+
+  return { show };
+})();

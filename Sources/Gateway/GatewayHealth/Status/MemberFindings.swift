@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+import GatewayAPI
+import GatewayCluster
+import Memberlist
+import Reactor
+import Synchronization
+
+/// Makes the calls of a `FindingPoll`, when a client asks for the status.
+final class MemberFindings: Sendable {
+    /// What a member without the method `pingd.findings` understands, until it restarts.
+    private struct Release: Sendable {
+        let incarnation: UInt32
+        let since: Int64
+        let hasView: Bool
+
+        func holds(for member: Member) -> Bool {
+            member.incarnation == incarnation && member.sinceUnixMilliseconds == since
+        }
+    }
+
+    private struct State: Sendable {
+        var poll: (start: Instant, reports: Task<MemberReports, Never>)?
+        var copies: [String: FindingPoll.Copy] = [:]
+        var releases: [String: Release] = [:]
+    }
+
+    /// For how long clients share one poll.
+    private static let sharingTime: Duration = .milliseconds(500)
+    /// How long each of the two rounds may take.
+    private static let timeout: Duration = .seconds(2)
+
+    private let access: NodeAccess
+    private let state: Mutex<State> = Mutex(State())
+
+    init(_ access: NodeAccess) { self.access = access }
+
+    func collect() async -> MemberReports {
+        let now = MonotonicClock.now
+        let reports: Task<MemberReports, Never> = state.withLock { state in
+            if let poll = state.poll, now - poll.start < Self.sharingTime { return poll.reports }
+            let reports = Task { await poll(access.roster.soFar.snapshot) }
+            state.poll = (now, reports)
+            return reports
+        }
+        return await reports.value
+    }
+
+    private func poll(_ roster: MemberSnapshot) async -> MemberReports {
+        let others = roster.members.filter { $0.state == .alive && !roster.isLocal($0) }
+        var poll = FindingPoll(
+            others.map { ($0.name, FindingTag(inMetadata: $0.metadata), $0.hasLanes) }
+        )
+        let releases = state.withLock { state in
+            state.releases = state.releases.filter { name, release in
+                roster.member(named: name).map(release.holds) == true
+            }
+            return state.releases
+        }
+        for (name, release) in releases where !release.hasView { poll.take(.unable, of: name) }
+        let first = poll.firstRound
+        await ask(first, in: roster, for: &poll)
+        await ask(poll.secondRound(after: first.count), in: roster, for: &poll)
+        return state.withLock {
+            poll.result(copies: &$0.copies, at: WallClock.microseconds / 1_000)
+        }
+    }
+
+    private func ask(_ names: [String], in roster: MemberSnapshot, for poll: inout FindingPoll)
+        async
+    {
+        guard !names.isEmpty else { return }
+        let digest = ClusterView.digest(of: roster)
+        await withTaskGroup(of: (String, FindingPoll.Answer).self) { group in
+            for member in names.compactMap(roster.member(named:)) {
+                group.addTask { (member.name, await self.answer(of: member, digest)) }
+            }
+            for await (name, answer) in group { poll.take(answer, of: name) }
+        }
+    }
+
+    private func answer(of member: Member, _ digest: String) async -> FindingPoll.Answer {
+        let end = MonotonicClock.now + Self.timeout
+        if state.withLock({ $0.releases[member.name] }) == nil {
+            do throws(CallError) {
+                let json = try await access.call(.findings, of: member.name, within: Self.timeout)
+                return (try? SharedFindings(json: json)).map(FindingPoll.Answer.findings) ?? .silent
+            } catch {
+                guard case .unknownMethod = error else { return Self.answer(to: error) }
+            }
+        }
+        do throws(CallError) {
+            let rest = max(.milliseconds(1), end - MonotonicClock.now)
+            let body = Array(digest.utf8)
+            let json = try await access.call(.view, of: member.name, body: body, within: rest)
+            remember(member, hasView: true)
+            guard let view = try? ClusterView(json: json) else { return .silent }
+            return .older(SharedFindings(view, of: member.name))
+        } catch {
+            if case .unknownMethod = error { remember(member, hasView: false) }
+            return Self.answer(to: error)
+        }
+    }
+
+    private func remember(_ member: Member, hasView: Bool) {
+        let release = Release(
+            incarnation: member.incarnation,
+            since: member.sinceUnixMilliseconds,
+            hasView: hasView
+        )
+        state.withLock { $0.releases[member.name] = release }
+    }
+
+    private static func answer(to error: CallError) -> FindingPoll.Answer {
+        switch error {
+        case .unknownMethod, .notCapable, .unknownMember, .memberNotAlive: .unable
+        default: .silent
+        }
+    }
+}
+
+extension SharedFindings {
+    /// Takes the findings of an earlier release, whose advice assumes a reader at its own host.
+    fileprivate init(_ view: ClusterView, of member: String) {
+        self.init()
+        findings = view.findings.filter { !$0.isNote }.map { finding in
+            var finding = finding
+            finding.member = member
+            finding.advice = "On \(member): \(finding.advice)"
+            return finding
+        }
+    }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+package import Memberlist
+import PrometheusText
+import Reactor
+import Synchronization
+
+/// Keeps what this node has found last: for its tag, for other members, and for its metrics.
+package final class OwnFindings: Sendable {
+    private struct State: Sendable {
+        var findings: [FindingBody] = []
+        var shared: SharedFindings = SharedFindings()
+        /// When this node first found each of the present problems.
+        var starts: [FindingCause: String] = [:]
+        /// The latest examination that another member has asked for.
+        var call: (start: Instant, result: Task<Bool, Never>)?
+        var tagChange: Instant?
+    }
+
+    /// For how long members that ask share one examination.
+    private static let sharingTime: Duration = .milliseconds(500)
+    /// A tag that does not get worse stays this long for each member.
+    ///
+    /// So findings that come and go at all members cannot crowd out the gossip about failures.
+    private static let tagTime: Duration = .milliseconds(300)
+
+    let examination: SelfExamination
+    private let editor: MetadataEditor
+    private let state: Mutex<State> = Mutex(State())
+
+    init(_ examination: SelfExamination, editor: MetadataEditor) {
+        self.examination = examination
+        self.editor = editor
+    }
+
+    /// Whether the last examination has left something to watch.
+    var isTroubled: Bool {
+        state.withLock { !$0.shared.unchecked.isEmpty || $0.findings.contains { !$0.isNote } }
+            || editor.present.findings ?? .nothing != .nothing
+    }
+
+    /// Examines the node, and tells the cluster if the causes of its findings have changed.
+    func examine() async throws(Problem) -> SelfExamination.Result {
+        let found = try await examination.examine()
+        let now = WallClock.microseconds / 1_000
+        let findings = found.assessment.findings
+        let alive = findings.isEmpty ? [] : found.roster.members.filter { $0.state == .alive }
+        let names = Set(alive.map(\.name))
+        state.withLock { state in
+            let time = Timestamp.rfc3339(unixMilliseconds: now)
+            let starts = findings.map { ($0.cause, state.starts[$0.cause] ?? time) }
+            state.starts = Dictionary(starts) { first, _ in first }
+            state.findings = Self.dated(findings, by: state.starts)
+            state.shared = SharedFindings(state.findings, of: found.node, alive: names, at: now)
+            let tag = FindingTag(state.shared, toldBy: found.report.name)
+            announce(tag, among: found.roster.members.count, &state)
+        }
+        return found
+    }
+
+    /// Gives the findings without a known beginning the time at which this node first had them.
+    func dated(_ findings: [FindingBody]) -> [FindingBody] {
+        Self.dated(findings, by: state.withLock(\.starts))
+    }
+
+    private static func dated(_ findings: [FindingBody], by starts: [FindingCause: String])
+        -> [FindingBody]
+    {
+        findings.map { finding in
+            var finding = finding
+            if finding.since == nil, !finding.isNote { finding.since = starts[finding.cause] }
+            return finding
+        }
+    }
+
+    /// A node that has started without the tag gets none; the others ask it each time.
+    private func announce(_ tag: FindingTag, among members: Int, _ state: inout State) {
+        let now = MonotonicClock.now
+        guard let present = editor.present.findings, present != tag else { return }
+        let isDue = state.tagChange.map { now - $0 >= Self.tagTime * members } ?? true
+        guard isDue || tag.rank > present.rank else { return }
+        state.tagChange = now
+        // Only a node that is leaving refuses this.
+        try? editor.change(timeout: .seconds(1)) { present in
+            var next = present
+            next.findings = tag
+            return next
+        } completion: { _, _ in
+        }
+    }
+
+    /// Answers the method `pingd.findings`.
+    package func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        let now = MonotonicClock.now
+        let result: Task<Bool, Never> = state.withLock { state in
+            if let call = state.call, now - call.start < Self.sharingTime { return call.result }
+            let result = Task { (try? await examine()) != nil }
+            state.call = (now, result)
+            return result
+        }
+        guard await result.value else { throw .failed("The node could not examine itself.") }
+        return state.withLock(\.shared).json
+    }
+
+    func write(to writer: inout ExpositionWriter) {
+        let help = "Errors and warnings of this node's latest examination, as in status --local."
+        writer.begin(.gauge("pingd_findings", help))
+        let problems = state.withLock(\.findings).filter { !$0.isNote }
+        let kinds = Dictionary(grouping: problems) { [$0.code, $0.severity] }
+        for (kind, alike) in kinds.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            writer.sample(
+                UInt64(alike.count),
+                LabelText([("code", kind[0]), ("severity", kind[1])])
+            )
+        }
+    }
+}
+
+extension FindingTag {
+    init(_ shared: SharedFindings, toldBy member: String) {
+        let level: Level? =
+            if shared.findings.contains(where: \.isError) {
+                .error
+            } else if !shared.findings.isEmpty {
+                .warning
+            } else {
+                shared.unchecked.isEmpty ? nil : .unknown
+            }
+        self = level.map { .found($0, digest: shared.digest(toldBy: member)) } ?? .nothing
+    }
+}
