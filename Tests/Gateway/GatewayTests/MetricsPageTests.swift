@@ -60,7 +60,10 @@ import Testing
     @Test func `every family has a value, unless it waits for its first reason or for TLS`()
         async throws
     {
-        let endings = ["refused_total", "ended_total", "_timestamp_seconds", "service_instances"]
+        let endings = [
+            "refused_total", "ended_total", "_timestamp_seconds", "service_instances",
+            "pingd_findings",
+        ]
         let ofUse =
             #/_(service|instance)_(requests|errors|response|flaps|missing|crashes)|_job_queue_/#
         for family in try await Self.page().families.filter({ !$0.name.contains(ofUse) })

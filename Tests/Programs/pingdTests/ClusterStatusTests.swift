@@ -35,7 +35,9 @@ import Testing
         #expect(printed.status == 1 && printed.output.contains("reported by web1 and web2"))
 
         // One fault is one alert, so these stay about the node itself.
-        #expect(try TestProgram("pingctl").run(["status", "--local", "--url", back.url]).status == 0)
+        #expect(
+            try TestProgram("pingctl").run(["status", "--local", "--url", back.url]).status == 0
+        )
         #expect(try back.ask("GET /readyz").status == 200)
         #expect(try !back.ask("GET /metrics").body.contains("pingd_findings{"))
         let series = #"pingd_findings{code="service-missing",severity="error"} 1"#
@@ -93,7 +95,9 @@ import Testing
                 _ = try TestConnection(listener, request: "GET \(path)", host: host).lastResponse()
             }
         }
-        func traffic() throws -> TrafficBody { try back.ask("GET /traffic").decoded(TrafficBody.self) }
+        func traffic() throws -> TrafficBody {
+            try back.ask("GET /traffic").decoded(TrafficBody.self)
+        }
         try eventually {
             try traffic().sites?.map { "\($0.site) \($0.figures.errors)/\($0.figures.requests)" }
                 == ["a.test 0/4", "b.test/x 2/2"]

@@ -172,7 +172,7 @@ import Testing
         #expect(node.advertisePort == 2)
         #expect(node.join == ["a", "b"])
         #expect(node.profile == .wan)
-        #expect(node.metadata == Array(#"{"a":"b","pingd":{"v":1}}"#.utf8))
+        #expect(node.metadata == Array(#"{"a":"b","pingd":{"v":1},"pingd.found":"0"}"#.utf8))
         #expect(node.lanes)
         #expect(node.label == Array("l".utf8))
         #expect(configuration.pingPong.interval == .seconds(5))

@@ -48,7 +48,7 @@ private final class Scene {
 
     /// Waits for a finding, and runs every command of its advice where the advice says.
     ///
-    /// - `commands`: as printed, each with its exit code; a placeholder gets its value from `values`.
+    /// - `commands`: as printed, each with its exit code; `values` fill their placeholders.
     func follow(
         _ code: String,
         on host: String = "desk",
@@ -62,10 +62,14 @@ private final class Scene {
         #expect(host == "desk" || advice.lowercased().contains("on \(host)"), "\(advice)")
         for (command, status) in commands {
             #expect(advice.contains(command), "\(advice)")
-            let line = values.reduce(command) { $0.replacingOccurrences(of: $1.key, with: $1.value) }
+            let line = values.reduce(command) {
+                $0.replacingOccurrences(of: $1.key, with: $1.value)
+            }
             #expect(try type(line, on: host) == status, "\(line)")
         }
-        if ends { try eventually("the end of \(code)") { try !findings().contains { $0.code == code } } }
+        if ends {
+            try eventually("the end of \(code)") { try !findings().contains { $0.code == code } }
+        }
     }
 }
 
@@ -76,7 +80,9 @@ extension RealPrograms {
             let scene = try Scene()
             let address = TestPort.address()
             let application = try TestSocket(listeningAt: address)
-            #expect(try scene.type("pingctl services add db/one tcp://\(address)", on: "back1") == 0)
+            #expect(
+                try scene.type("pingctl services add db/one tcp://\(address)", on: "back1") == 0
+            )
             application.shutDown()
             try scene.follow("service-down", ["pingctl services db": 1], ends: false)
             _ = try scene["back1"].ask("DELETE /services/db/instances/one?crashed=true")
@@ -86,7 +92,9 @@ extension RealPrograms {
         @Test func `the advice about dead jobs and drained holders works`() throws {
             let scene = try Scene()
             let job = #"{"text":"17","attempts":1}"#
-            try eventually { try scene.desk.ask("POST /queues/q/jobs", body: job).status / 100 == 2 }
+            try eventually {
+                try scene.desk.ask("POST /queues/q/jobs", body: job).status / 100 == 2
+            }
             try scene.type("pingctl consume --queue q --count 1 -- false")
             try scene.follow(
                 "jobs-dead",
@@ -123,7 +131,9 @@ extension RealPrograms {
         @Test func `the advice about work that waits works`() throws {
             let scene = try Scene()
             let job = #"{"text":"17"}"#
-            try eventually { try scene.desk.ask("POST /queues/q/jobs", body: job).status / 100 == 2 }
+            try eventually {
+                try scene.desk.ask("POST /queues/q/jobs", body: job).status / 100 == 2
+            }
             try scene.type("pingctl consumers next mailer --wait 100ms", on: "back1")
             #expect(try scene.type("pingctl send --durable --to back1 --text hi") == 0)
             try scene["back2"].stop()

@@ -46,7 +46,9 @@ private func firing(after phases: [(minutes: Int, scrape: Scrape)]) throws -> [S
         "tests": [["interval": "1m", "input_series": series, "promql_expr_test": [query]]],
     ]
     let path = try Temporary.folder().appending(path: "alerts.json")
-    try JSONSerialization.data(withJSONObject: file, options: .withoutEscapingSlashes).write(to: path)
+    try JSONSerialization.data(withJSONObject: file, options: .withoutEscapingSlashes).write(
+        to: path
+    )
     let result = try TestProgram(installed: "promtool").run(["test", "rules", path.path()])
     let said = result.output + result.errors
     try #require(result.status == 0 || said.contains("got:"), "\(said)")
@@ -66,7 +68,9 @@ extension RealPrograms {
             try eventually(text) { try node.ask("GET /status?local=true").body.contains(text) }
         }
 
-        @Test func `the crash of a service's last instance is one alert, which ends with it`() throws {
+        @Test func `the crash of a service's last instance is one alert, which ends with it`()
+            throws
+        {
             let address = TestPort.address()
             let application = try TestSocket(listeningAt: address)
             let node = try NodeProcess("web1", ["--service-register", "127.0.0.1/32"])
@@ -89,18 +93,23 @@ extension RealPrograms {
 
         @Test func `an error that all nodes find is one critical alert after a minute`() throws {
             let first = try NodeProcess.local("a")
-            let others = try ["b", "c"].map { try NodeProcess.local($0, ["--join", first.address]) }
+            let others = try ["b", "c"].map {
+                try NodeProcess.local($0, ["--join", first.address])
+            }
             for node in [first] + others { try node.wait(forMembers: 3) }
             let healthy = try Scrape([first] + others)
             others[1].program.kill()
             let rest = [first, others[0]]
-            for node in rest { try wait(at: node, for: #""code":"process-ended","severity":"error""#) }
+            for node in rest {
+                try wait(at: node, for: #""code":"process-ended","severity":"error""#)
+            }
             let dead = try Scrape(rest, down: [others[1]])
             #expect(try !alerts((70, healthy), (1, dead)).contains("PingdFindsError"))
             #expect(try alerts((70, healthy), (2, dead)).count { $0 == "PingdFindsError" } == 1)
         }
 
-        @Test func `the errors that the general alert leaves out have alerts of their own`() throws {
+        @Test func `the errors that the general alert leaves out have alerts of their own`() throws
+        {
             let address = TestPort.address()
             let node = try NodeProcess(
                 "web1",
@@ -115,7 +124,9 @@ extension RealPrograms {
             }
             let fired = try alerts((5, before), (2, Scrape([node])))
             #expect(fired.count { $0 == "PingdServiceDown" } == 2, "\(fired)")
-            #expect(fired.contains("PingdReaderLosesMessages") && !fired.contains("PingdFindsError"))
+            #expect(
+                fired.contains("PingdReaderLosesMessages") && !fired.contains("PingdFindsError")
+            )
         }
     }
 }

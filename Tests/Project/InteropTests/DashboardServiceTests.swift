@@ -23,7 +23,8 @@ extension RealPrograms {
             try page.close()
         }
 
-        @Test func `any node's page leads from a site to its instances and failed requests`() throws {
+        @Test func `any node's page leads from a site to its instances and failed requests`() throws
+        {
             let application = try ScriptedServer { connection, _ in
                 _ = try connection.request()
                 try connection.send("HTTP/1.1 500 X\r\nConnection: close\r\n\r\n")
@@ -35,18 +36,30 @@ extension RealPrograms {
                 ["--join", back.address, "--public-listen", listener]
                     + ["--publish", "localhost=api,gone.test=none"]
             )
-            try eventually { try TestConnection(listener, request: "GET /").lastResponse().status == 500 }
+            try eventually {
+                try TestConnection(listener, request: "GET /").lastResponse().status == 500
+            }
             let page = try BrowserPage()
             try page.go(to: back.url)
             let list = "document.getElementById('site-list')?.innerText"
-            try page.waits("the sites", until: "/down\\s+gone.test[^]*failing\\s+localhost/.test(\(list))")
+            try page.waits(
+                "the sites",
+                until: "/down\\s+gone.test[^]*failing\\s+localhost/.test(\(list))"
+            )
             let findings = "document.getElementById('findings').innerText"
-            try page.waits("the finding", until: "/gone.test[^]*reported by <i>web1/.test(\(findings))")
+            try page.waits(
+                "the finding",
+                until: "/gone.test[^]*reported by <i>web1/.test(\(findings))"
+            )
             #expect(try page.text(of: "overview").contains("1 down"))
-            for (part, expected) in [("> li:last-child", "healthy\\s+back"), (".failures", "status 500.*<i>web1")] {
+            for (part, expected) in [
+                ("> li:last-child", "healthy\\s+back"), (".failures", "status 500.*<i>web1"),
+            ] {
                 try page.waits(
                     "the next level",
-                    until: "(document.querySelector('#site-list \(part) summary').parentNode.open = true)"
+                    until:
+                        "(document.querySelector('#site-list \(part) summary')"
+                        + ".parentNode.open = true)"
                         + " && /\(expected)/.test(\(list))"
                 )
             }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The tag `pingd.found`: whether a member has findings to tell, such as `e1x2y3z`, or `0` for none.
+/// The tag `pingd.found`: which findings a member has, such as `e1x2y3z`, or `0` for none.
 ///
 /// A letter gives the worst of them, and the rest is a digest of their causes in base 36
 /// (docs/internals/shared-findings.md).

@@ -13,7 +13,7 @@ package struct DiagnosisRoutes: Sendable {
     package let trials: TrialExchange
     package let findings: OwnFindings
     package let timer: ExaminationTimer
-    private let others: MemberFindings
+    private let others: FindingCollector
     private let foreign: ForeignViews
     private let examination: SelfExamination
 
@@ -51,7 +51,7 @@ package struct DiagnosisRoutes: Sendable {
         )
         findings = OwnFindings(examination, editor: editor)
         timer = ExaminationTimer(findings, interval: settings.examinationInterval)
-        others = MemberFindings(access)
+        others = FindingCollector(access)
         trials = TrialExchange(access: access)
         exchange = ViewExchange(access: access, examination: examination, version: settings.version)
     }

@@ -17,7 +17,7 @@ struct StatusRoute: Sendable {
     private static let deadline = Deadline(.seconds(5), or: .nodeNotReached, cancelsWork: true)
 
     let own: OwnFindings
-    let others: MemberFindings
+    let others: FindingCollector
     let witnesses: WitnessInquiry
     let version: String
 

@@ -12,7 +12,7 @@ struct StatusCommand: TableCommand {
         abstract: "Shows whether the cluster is healthy, and how to solve each problem.",
         discussion: """
             The exit code is 0 if all is well, 1 if something is wrong, and 2 if that is not \
-            known. Any node shows the findings of all members; pingctl doctor also tests their links.
+            known. Any node has the findings of all members; pingctl doctor also tests the links.
 
             EXAMPLES
               pingctl status
@@ -87,7 +87,7 @@ struct StatusCommand: TableCommand {
                 + "\(counts.left) left",
             behind: "members  "
         )
-        if !node.address.isEmpty, counts.alive > 1 {
+        if !node.address.isEmpty, counts.alive > 1, status.ok || status.reports != nil {
             report.add(status.reports.map(scope) ?? "this node's view", behind: "scope    ")
         }
         for finding in status.findings { report.add(finding, showsEvidence: false) }

@@ -4,12 +4,13 @@ import Determinism
 import Findings
 import GatewayAPI
 import GatewayCluster
+import TestSupport
 import Testing
 
 @testable import GatewayHealth
 
 /// Which members `status` asks for their findings, and what it makes of their answers.
-@Suite struct FindingPollTests {
+@Suite(.scoped) struct FindingPollTests {
     private static let names = (100..<200).map { "n\($0)" }
 
     private func told(_ code: FindingCode, by name: String, about subject: String? = nil)
@@ -47,7 +48,9 @@ import Testing
 
     @Test func `a healthy cluster needs no call`() {
         var copies: [String: FindingPoll.Copy] = [:]
-        let result = poll(tags(Self.names) { _ in SharedFindings() }, copies: &copies) { _ in .silent }
+        let result = poll(tags(Self.names) { _ in SharedFindings() }, copies: &copies) { _ in
+            .silent
+        }
         #expect(result.calls == 0 && result.assessment.verdict == .well)
         #expect(result.reports.coverage.current == 101)
     }
@@ -90,9 +93,12 @@ import Testing
         #expect(old.assessment.findings.map(\.reportedAt) == ["1970-01-01T00:00:01.000Z"])
         #expect(old.reports.coverage.missing == ["a"])
 
-        let other = poll(tags(["a"]) { told(.addressLost, by: $0) }, copies: &copies) { _ in .silent }
+        let other = poll(tags(["a"]) { told(.addressLost, by: $0) }, copies: &copies) { _ in .silent
+        }
         #expect(
-            other.assessment.findings.map { "\($0.severity) \($0.code)" } == ["error findings-missing"]
+            other.assessment.findings.map { "\($0.severity) \($0.code)" } == [
+                "error findings-missing"
+            ]
         )
         #expect(poll(["a": nil], copies: &copies) { _ in .silent }.assessment.verdict == .unknown)
     }
@@ -117,7 +123,8 @@ import Testing
     {
         let long = String(repeating: "x", count: 3_000)
         let finding = #"{"code":"later","severity":"fatal","summary":"\#(long)","since":"soon"}"#
-        let json = #"{"findings":[\#(Array(repeating: finding, count: 50).joined(separator: ","))]}"#
+        let json =
+            #"{"findings":[\#(Array(repeating: finding, count: 50).joined(separator: ","))]}"#
         let shared = try SharedFindings(json: Array(json.utf8))
         #expect(shared.findings.count == 32 && shared.findings[0].since == nil)
         var copies: [String: FindingPoll.Copy] = [:]
@@ -133,7 +140,10 @@ import Testing
         var chance = SplitMix64(seed: 63)
         for _ in 0..<2_000 {
             var bytes = shared.json
-            bytes[Int.random(in: bytes.indices, using: &chance)] = .random(in: 0...255, using: &chance)
+            bytes[Int.random(in: bytes.indices, using: &chance)] = .random(
+                in: 0...255,
+                using: &chance
+            )
             #expect(((try? SharedFindings(json: bytes))?.findings.count ?? 0) <= 1)
         }
     }

@@ -106,7 +106,7 @@ import Testing
     @Test func `a name in a command to copy is one word of the shell`() {
         let observations = Self.observations([.accused(by: "web2$(id)")])
         let advice = Diagnosis(observations, of: "db-1", at: "10.0.0.7:7946")?.advice
-        #expect(advice?.contains("pingctl status --node 'web2$(id)', or") == true)
+        #expect(advice?.contains("pingctl status --local --node 'web2$(id)', or") == true)
     }
 
     @Test func `the advice on a blocked port names port, member and address`() throws {

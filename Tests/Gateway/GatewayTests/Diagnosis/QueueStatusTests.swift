@@ -44,7 +44,12 @@ import Testing
             settings.profile.tcpTimeout = .waitLimit
             settings.lanes = true
             settings.join = [front.node.boundAddress]
-            settings.metadata = NodeAdvertisement.metadata(tags: [], nil, jobs: parts.jobTag)
+            settings.metadata = NodeAdvertisement.metadata(
+                tags: [],
+                nil,
+                jobs: parts.jobTag,
+                findings: .nothing
+            )
             holders.append(
                 try await Station.start(settings, GatewaySettings(version: "9.8.7"), parts)
             )

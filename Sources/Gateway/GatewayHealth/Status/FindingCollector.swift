@@ -9,7 +9,7 @@ import Reactor
 import Synchronization
 
 /// Makes the calls of a `FindingPoll`, when a client asks for the status.
-final class MemberFindings: Sendable {
+final class FindingCollector: Sendable {
     /// What a member without the method `pingd.findings` understands, until it restarts.
     private struct Release: Sendable {
         let incarnation: UInt32
