@@ -99,11 +99,16 @@ package struct Assessment: Sendable {
 private struct PresentCauses {
     private var byMember: [String?: Set<FindingCode.Cause>] = [:]
     private var anywhere: Set<FindingCode.Cause> = []
+    /// The services that an error shows to have no healthy instance.
+    private var outages: Set<String?> = []
 
     init(_ findings: [FindingBody]) {
         for finding in findings {
             guard let kind = finding.kind else { continue }
             anywhere.insert(.atAnyMember(kind))
+            if finding.isError, [.serviceDown, .serviceMissing].contains(kind) {
+                outages.insert(finding.subject)
+            }
             byMember[finding.member, default: []].insert(.finding(kind))
             if finding.isError { byMember[finding.member, default: []].insert(.error(kind)) }
         }
@@ -115,7 +120,15 @@ private struct PresentCauses {
             let causes: [FindingCode.Cause] = finding.kind?.row.causes ?? []
             return anywhere.isDisjoint(with: causes)
                 && byMember[finding.member, default: []].isDisjoint(with: causes)
+                && !repeatsOutage(finding)
         }
+    }
+
+    /// The failing requests of the node that answers stay, as in earlier releases.
+    private func repeatsOutage(_ finding: FindingBody) -> Bool {
+        guard !finding.isError, outages.contains(finding.subject) else { return false }
+        return finding.kind == .requestsFailing && finding.reportedAt != nil
+            || finding.kind == .serviceDown && finding.isNote
     }
 }
 

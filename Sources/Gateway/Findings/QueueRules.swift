@@ -16,6 +16,8 @@ package struct QueueFacts: Sendable {
     package var queues: [QueueBody] = []
     /// The members that hold queues.
     package var holding: [String] = []
+    /// The living members that would hold queues, but are drained.
+    package var drained: [String] = []
     /// The living members that were asked for their jobs in vain.
     package var silent: [String] = []
     /// The members that have stopped with jobs on their disks; dead members have their own finding.
@@ -173,8 +175,7 @@ struct QueueRules {
                     "See with pingctl queues whether they get fewer. If not, pingctl doctor checks "
                         + "the disks and links of \(queue.holders.inWords)."
                 } else {
-                    "Start another node with --data-dir, or run pingctl queues resume at one that "
-                        + "is drained."
+                    addingHolder
                 }
             return FindingBody(
                 .jobsOnOneDisk,
@@ -190,6 +191,13 @@ struct QueueRules {
 
     // MARK: Holders
 
+    private var addingHolder: String {
+        guard let drained = facts.drained.first else {
+            return "Start another node with --data-dir."
+        }
+        return "On \(drained), run pingctl queues resume; or start another node with --data-dir."
+    }
+
     private var withoutHolder: [FindingBody] {
         guard facts.holding.isEmpty, !facts.queues.isEmpty else { return [] }
         return [
@@ -197,8 +205,7 @@ struct QueueRules {
                 .noHolder,
                 "No member holds queues, so new jobs for \(facts.queues.map(\.name).inWords) are "
                     + "refused.",
-                advice: "Run pingctl queues resume at a node that is drained, or start one with "
-                    + "--data-dir."
+                advice: addingHolder
             )
         ]
     }

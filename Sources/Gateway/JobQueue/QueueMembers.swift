@@ -61,9 +61,12 @@ package struct QueueMembers: Sendable {
 
     /// The members that workers ask: the holders, or without any those that cannot hand over.
     package func servers(of queue: String) -> [String] {
-        guard holding.isEmpty else { return holders(of: queue) }
-        let draining = members.filter { $0.value.standing == .draining }.keys.sorted()
-        return Self.owners(of: queue, among: draining)
+        holding.isEmpty ? Self.owners(of: queue, among: draining) : holders(of: queue)
+    }
+
+    /// The members that are drained, sorted.
+    package var draining: [String] {
+        members.filter { $0.value.standing == .draining }.keys.sorted()
     }
 
     /// The best member beside `name` that can be expected to store a job of the queue now.

@@ -110,7 +110,7 @@ extension RealPrograms {
 
         @Test func `the advice about dead letters works`() throws {
             let scene = try Scene()
-            #expect(try scene.type("pingctl send --durable --to back1 --text hi") == 0)
+            #expect(try scene.type("pingctl send --durable --to back1 --text hi", on: "back2") == 0)
             let lease = "pingctl consumers next mailer --lease 1s"
             try eventually("five attempts") {
                 try scene.type(lease, on: "back1")
@@ -135,7 +135,7 @@ extension RealPrograms {
                 try scene.desk.ask("POST /queues/q/jobs", body: job).status / 100 == 2
             }
             try scene.type("pingctl consumers next mailer --wait 100ms", on: "back1")
-            #expect(try scene.type("pingctl send --durable --to back1 --text hi") == 0)
+            #expect(try scene.type("pingctl send --durable --to back1 --text hi", on: "back2") == 0)
             try scene["back2"].stop()
             try scene.type("pingctl send --durable --to back2 --text hi --timeout 1s", on: "back1")
             sleep(55)

@@ -31,11 +31,12 @@ extension RealPrograms {
             }
             let back = try NodeProcess("back", ["--service", "api=\(application.url)"])
             let listener = TestPort.address()
-            _ = try NodeProcess(
+            let gateway = try NodeProcess(
                 "<i>web1",
                 ["--join", back.address, "--public-listen", listener]
                     + ["--publish", "localhost=api,gone.test=none"]
             )
+            try eventually { try gateway.ask("GET /readyz").status == 200 }
             try eventually {
                 try TestConnection(listener, request: "GET /").lastResponse().status == 500
             }

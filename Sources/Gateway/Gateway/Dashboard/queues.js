@@ -18,6 +18,13 @@ const queues = (() => {
     ].filter(([, , holds]) => holds));
   };
 
+  const stateOf = ({ queue, faults }) => {
+    if (Object.keys(faults).length > 0) return ["suspect", "in trouble"];
+    if (queue.limitBytes === undefined) return ["left", "not known"];
+    if (queue.workers > 0 || queue.running > 0) return ["alive", "with workers"];
+    return ["left", queue.waiting > 0 ? "waiting" : "idle"];
+  };
+
   const queueItem = ({ queue, faults }) => {
     // Only the first holder knows the limit and the workers.
     const isServed = queue.limitBytes !== undefined;
@@ -56,11 +63,8 @@ const queues = (() => {
     const isFaulty = ({ faults }) => Object.keys(faults).length > 0;
     const faultyFirst = list.map(queue => ({ queue, faults: faultsOf(queue) }))
       .sort((a, b) => isFaulty(b) - isFaulty(a));
-    const states = faultyFirst.map(({ queue, faults }) => isFaulty({ faults })
-      ? ["suspect", "in trouble"]
-      : queue.limitBytes === undefined ? ["left", "not known"] : ["alive", "working"]);
     overview.set("queues", $("queues").hidden ? null
-      : { label: "Queues", states: list.length > 0 ? states : undefined });
+      : { label: "Queues", states: list.length > 0 ? faultyFirst.map(stateOf) : undefined });
     $("queue-list").replaceChildren(...faultyFirst.slice(0, LIMITS.queues).map(queueItem));
   };
 

@@ -16,7 +16,7 @@ const sites = (() => {
     }
     if (certificateError(site.split("/")[0])) return ["dead", "no certificate"];
     if (figures.errors > figures.requests / 2) return ["dead", "failing"];
-    return isFailing(figures) ? ["suspect", "errors"] : ["alive", "up"];
+    return isFailing(figures) ? ["suspect", "with errors"] : ["alive", "up"];
   };
 
   const siteItem = (key, { site, service, state: [tone, word] }, traffic) => {
@@ -28,7 +28,7 @@ const sites = (() => {
       make("strong", { class: "mono" }, shown(site.site, 120)),
       make("span", { class: "muted" }, `${shown(name, 63)}: `, service
         ? `${number(service.healthy)} of ${number(service.instances.length)} healthy`
-        : "no instance", ` · at ${someNames(site.gateways)}`),
+        : "no instance", ` · through ${someNames(site.gateways)}`),
       figuresOf(site.figures.requests > 0 ? site.figures : undefined, isAll));
     item.querySelector("div").replaceChildren(
       service ? instanceList(service, traffic)

@@ -15,7 +15,7 @@ const figuresOf = (row, isComplete) => make("span", { class: "traffic" }, ...row
 const failureLine = ({ at, gateway, member, id, code, reason, repeated }) => make("li", {},
   timeOf(at), " ", make("strong", { class: "mono" }, shown(code, 60)), " ",
   make("span", {}, shown(reason ?? "The application has answered so.", 400)), " ",
-  make("span", { class: "muted" }, named(gateway),
+  make("span", { class: "muted" }, "Through ", named(gateway),
     ...member === undefined ? [] : [" to ", named(member), id ? `/${shown(id, 63)}` : ""],
     repeated ? "; tried again" : ""));
 

@@ -16,6 +16,7 @@ extension QueueReport {
         }
         var facts = QueueFacts()
         (facts.queues, facts.holding) = (queues, holding)
+        facts.drained = draining.filter { roster.member(named: $0)?.state == .alive }
         // A suspect member has its own finding.
         facts.silent = silent.filter { roster.member(named: $0)?.state == .alive }
         // A member stays alive for a moment before it leaves, and for long if its disk fails.

@@ -15,6 +15,7 @@ package struct QueueReport: Sendable {
     package let silent: [String]
     /// The members that hold queues.
     package let holding: [String]
+    package let draining: [String]
     /// The members that have stopped with jobs on their disks, and are not dead; `known` is
     /// how long this node has known that.
     package let stopped: [(member: String, known: Duration)]
@@ -139,6 +140,7 @@ package final class QueueWatch: Sendable {
             queues: queues.filter { names?.contains($0.name) ?? true },
             silent: asked.filter { !answered.contains($0) },
             holding: view.members.holding,
+            draining: view.members.draining,
             stopped: view.absent.filter { roster.member(named: $0)?.state != .dead }
                 .map { ($0, .now - (view.absentSince[$0] ?? .now)) },
             own: answered.contains(name) ? replies[name] : nil
