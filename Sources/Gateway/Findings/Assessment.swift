@@ -39,6 +39,8 @@ package struct Assessment: Sendable {
             applications += RingRules(instances: rings.instances).findings + partitions.findings
             unchecked += partitions.unchecked
         }
+        var seen: Set<String> = []
+        unchecked.removeAll { !seen.insert($0).inserted }
         var merger = FindingMerger(Self.news(in: facts.shared, beside: findings))
         findings = merger.absorb(into: findings)
         applications = merger.absorb(into: applications)
@@ -128,7 +130,7 @@ private struct PresentCauses {
     private func repeatsOutage(_ finding: FindingBody) -> Bool {
         guard !finding.isError, outages.contains(finding.subject) else { return false }
         return finding.kind == .requestsFailing && finding.reportedAt != nil
-            || finding.kind == .serviceDown && finding.isNote
+            || finding.kind == .serviceHanging || finding.kind == .serviceDown && finding.isNote
     }
 }
 

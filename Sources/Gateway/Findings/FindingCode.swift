@@ -39,6 +39,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
     case serviceCrashing = "service-crashing"
+    case serviceHanging = "service-hanging"
     case instanceFailing = "instance-failing"
     case instanceFlapping = "instance-flapping"
     case instanceExpired = "instance-expired"
@@ -169,7 +170,7 @@ extension FindingCode {
 
     /// Whether the cause lies with the finding's subject, whichever member has run into it.
     var isCausedBySubject: Bool {
-        [.serviceMissing, .requestsFailing, .certificateImpossible].contains(self)
+        [.serviceMissing, .serviceHanging, .requestsFailing, .certificateImpossible].contains(self)
     }
 
     /// The usual severity; a rule may know better, as for a member that is dead.
@@ -213,7 +214,7 @@ extension FindingCode {
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .serviceMissing: Row(.error)
-        case .serviceCrashing: Row(.warning)
+        case .serviceCrashing, .serviceHanging: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

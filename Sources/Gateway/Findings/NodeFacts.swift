@@ -68,12 +68,16 @@ package struct NodeFacts: Sendable {
     /// `nil` for a node without a journal.
     package var storage: StorageFacts?
     package var traffic: TrafficFacts = TrafficFacts()
+    /// For how long no job has begun or ended, in the queues where that is unusual.
+    package var standstills: [(queue: String, time: Duration)] = []
     package var expectations: [ServiceExpectation] = []
 
     package init(name: String) { self.name = name }
 
     /// The findings that the node tells other members.
     package var findings: [FindingBody] { NodeRules.findings(self) }
+    /// What it tells them that it could not check.
+    package var unchecked: [String] { NodeRules.uncheckedWork(self) }
 }
 
 /// What waits in a node's journal.

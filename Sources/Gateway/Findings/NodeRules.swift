@@ -44,6 +44,7 @@ enum NodeRules {
     /// The part of that which matters at other members too.
     static func uncheckedWork(_ node: NodeFacts) -> [String] {
         var gaps = CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
+        gaps += TrafficRules(node: node).unchecked + QueueRules.standstills(node)
         if node.storage?.isComplete == false {
             gaps.append("The journal of \(node.name) has not told what waits in it.")
         }
@@ -199,8 +200,7 @@ enum NodeRules {
                     .incompatibleVersions,
                     of: node.name,
                     "\(node.name) ignores a member with incompatible protocol versions.",
-                    advice: "Compare protocol and delegate of the members in pingctl members -o "
-                        + "json.",
+                    advice: "Compare protocol and delegate of the members: pingctl members -o json.",
                     evidence: ["It dropped \(versions) messages of that member \(time)."]
                 )
             )

@@ -59,6 +59,14 @@ struct QueueRules {
         ]
     }
 
+    /// A holder cannot tell a worker that hangs from a job that is longer than all before.
+    static func standstills(_ node: NodeFacts) -> [String] {
+        node.standstills.prefix(3).map { queue, time in
+            "The workers of the queue \(queue) may hang: jobs wait, and none has begun or ended "
+                + "for \(roughly(time))."
+        }
+    }
+
     // MARK: Work
 
     /// The queues whose first job has waited for that long, the longest wait first.
@@ -88,7 +96,7 @@ struct QueueRules {
                 .queueBehind,
                 about: queue.name,
                 "The workers of the queue \(queue.name) are behind: \(Self.backlog(of: queue)).",
-                advice: "See with pingctl queues \(queue.name) whether the jobs get fewer. If not, "
+                advice: "See whether the jobs get fewer: pingctl queues \(queue.name). If not, "
                     + "look for workers that hang, or start more: pingctl consume --queue "
                     + "\(queue.name) -- COMMAND.",
                 evidence: [
@@ -107,7 +115,7 @@ struct QueueRules {
                 "In the queue \(queue.name), \(counted(queue.failing, "job has", "jobs have")) "
                     + "failed three times or more.",
                 advice: "Read the log of its workers, and mend the cause. The jobs are tried again "
-                    + "until they become dead letters; pingctl queues \(queue.name) counts them."
+                    + "until they become dead letters. To count them: pingctl queues \(queue.name)."
             )
         }
     }
@@ -170,10 +178,11 @@ struct QueueRules {
         return firstFindings(of: facts.queues.filter { $0.onOneDisk > 0 }) { queue in
             let advice =
                 if !restarting.isEmpty {
-                    "Wait for \(restarting.inWords); pingctl queues shows when the copies are made."
+                    "Wait for \(restarting.inWords). To see when the copies are made: "
+ + "pingctl queues."
                 } else if facts.holding.count > 1 {
-                    "See with pingctl queues whether they get fewer. If not, pingctl doctor checks "
-                        + "the disks and links of \(queue.holders.inWords)."
+                    "See whether they get fewer: pingctl queues. If not, check the disks and links "
+                        + "of \(queue.holders.inWords): pingctl doctor."
                 } else {
                     addingHolder
                 }
@@ -219,7 +228,7 @@ struct QueueRules {
                 of: member,
                 "\(member) has stopped serving the jobs on its disk. Those without another copy "
                     + "cannot run or be counted.",
-                advice: "Start it again; if it runs, pingctl doctor checks its disk. If it is gone "
+                advice: "Start it again; if it runs, check its disk: pingctl doctor. If it is gone "
                     + "for good, \(forgetting(member)).",
                 evidence: facts.holding.isEmpty ? ["No other member holds queues."] : []
             )

@@ -133,7 +133,7 @@ struct ServiceRules: Sendable {
                 ? "The service \(name) has no healthy instance."
                 : "No instance of the service \(name) is known to be healthy.",
             advice: unchecked.isEmpty
-                ? "Start, repair or resume an instance; pingctl services \(name) lists them."
+                ? "Start, repair or resume an instance. To list them: pingctl services \(name)."
                 : "Free file descriptors at \(Set(unchecked).sorted().inWords); a check needs one.",
             evidence: service.instances.prefix(Self.namedInstances).map(\.evidence)
         )

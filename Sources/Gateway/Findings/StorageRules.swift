@@ -35,7 +35,7 @@ struct StorageRules {
             FindingBody(
                 .journalFailing,
                 of: node.name,
-                "\(node.name) cannot store messages: \(trouble).",
+                "\(node.name) cannot store messages or jobs: \(trouble).",
                 advice: "Free or repair the disk of its data directory.",
                 evidence: lost > 0
                     ? ["\(lost) messages were lost \(NodeRules.recently(node))."] : []
@@ -83,8 +83,8 @@ struct StorageRules {
                 of: node.name,
                 "The inbox of \(node.name) is full: \(stored.backlog) messages wait for "
                     + "their reader, and further durable ones wait at their senders.",
-                advice: "Start more readers. On \(node.name), pingctl consumers shows which "
-                    + "consumer is behind."
+                advice: "Start more readers. To see which consumer is behind, type on "
+                    + "\(node.name): pingctl consumers."
                     + (stored.deadLetters > 0 ? " Dead letters take room too." : "")
             )
         ]
@@ -217,7 +217,7 @@ struct StorageRules {
             "Bring the member back, or cancel them on \(node.name) with pingctl outbox cancel "
                 + "\(ShellWord.quoted(member)). Those that follow their key need only another "
                 + "candidate."
-        case .sending: "Send less. On \(node.name), pingctl outbox shows whether they get fewer."
+        case .sending: "Send less. See on \(node.name) whether they get fewer: pingctl outbox."
         case .inboxFull, .notConfirmed:
             "Ask that member why: pingctl status --local \(ShellWord.option("--node", member))."
         }
@@ -233,7 +233,7 @@ struct StorageRules {
                 "\(Self.text(count, "durable message")) expired at \(node.name) "
                     + "\(NodeRules.recently(node)), before a recipient had confirmed "
                     + (count == 1 ? "it." : "them."),
-                advice: "On \(node.name), pingctl outbox shows what still waits. Give later "
+                advice: "See on \(node.name) what still waits: pingctl outbox. Give later "
                     + "messages a longer ttl."
             )
         ]

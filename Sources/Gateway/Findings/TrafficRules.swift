@@ -30,7 +30,11 @@ package struct TrafficFacts: Sendable {
         service: String, member: String, instance: String, failures: Int, calm: Duration
     )
 
+    /// How long a service has not responded, and what has become of its requests meanwhile.
+    package typealias Silence = (time: Duration, waited: Int, abandoned: Int, isCertain: Bool)
+
     /// By the name of the service.
+    package var silences: [String: Silence] = [:]
     package var failures: [String: [Failures]] = [:]
     package var flaps: [Flap] = []
     /// Why own standbys fail their checks, by service.
@@ -56,8 +60,35 @@ struct TrafficRules {
         let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
         let standbys = node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
-        let kinds = ExpectationRules(node: node).kinds + [failing, flaps.map(flapping), standbys]
+        let hanging = silences.filter(\.value.isCertain).map(hanging)
+        let kinds = ExpectationRules(node: node).kinds + [failing, hanging, flaps.map(flapping), standbys]
         return kinds.flatMap(first)
+    }
+
+    /// Requests that only wait may be long polls.
+    var unchecked: [String] {
+        silences.filter { !$0.value.isCertain }.prefix(Self.limit).map { service, silence in
+            "The service \(service) may hang: \(silence.waited) requests from \(node.name) have "
+                + "waited, and it has not responded for \(roughly(silence.time))."
+        }
+    }
+
+    /// Without the services whose requests fail, which is the same problem at a later time.
+    private var silences: [(key: String, value: TrafficFacts.Silence)] {
+        node.traffic.silences.filter { node.traffic.failures[$0.key] == nil }
+            .sorted { $0.key < $1.key }
+    }
+
+    private func hanging(_ service: String, _ silence: TrafficFacts.Silence) -> FindingBody {
+        FindingBody(
+            .serviceHanging,
+            of: node.name,
+            about: service,
+            "The service \(service) hangs: it has not responded to \(node.name) for "
+                + "\(roughly(silence.time)), and \(silence.abandoned) clients have given up.",
+            advice: "Find out what the application waits for, or restart it. To list its "
+                + "instances: pingctl services \(service)."
+        )
     }
 
     /// The flapping instances of those members that have not reported any themselves.
@@ -82,7 +113,7 @@ struct TrafficRules {
             $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
         }
         let isDown: Bool =
-            all.contains { $0.codes.contains("no-healthy-instance") }
+            all.contains { !Set($0.codes).isDisjoint(with: ["no-healthy-instance", "unknown-service"]) }
             || node.expectations.contains { $0.service == service && $0.isMissing }
         var seen: Set<String> = []
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
@@ -113,7 +144,7 @@ struct TrafficRules {
         } else if has("unknown-service") {
             "Start an instance, or correct the name in --publish or --forward."
         } else if has("no-healthy-instance") {
-            "Start, repair or resume an instance; pingctl services \(service) lists them."
+            "Start, repair or resume an instance. To list them: pingctl services \(service)."
         } else if has("overloaded", "upstream-overloaded") {
             "Too many requests are open. Add instances, or raise --proxy-streams or "
                 + "--service-connections."
@@ -121,15 +152,15 @@ struct TrafficRules {
             "The application may take its response for a good one. Ask it directly with "
                 + "curl -i, and mend what is malformed or missing."
         } else if has("upstream-unreachable") {
-            "Check that the application runs, and listens at the address that pingctl services "
-                + "\(service) shows."
+            "Check that the application runs and listens. To see its address: pingctl services "
+                + "\(service)."
         } else if has("upstream-timeout", "timeout") {
             "Find out what the application waits for. If it needs the time, raise "
                 + "--proxy-timeout at \(node.name) and at the instance's node."
         } else if has("unreachable", "call-lost", "member-not-alive", "no-lane") {
-            "Check the instance's node and the link to it; pingctl doctor tests both."
+            "Check the instance's node and the link to it: pingctl doctor."
         } else {
-            "Read the application's log; pingctl services \(service) compares the instances."
+            "Read the application's log. To compare the instances: pingctl services \(service)."
         }
     }
 

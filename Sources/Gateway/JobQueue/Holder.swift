@@ -171,15 +171,18 @@ package struct Holder: Sendable {
             )
             return workers.add(wait, to: queue) ? nil : .leased([])
         case .acknowledge(let tokens):
+            workers.progress.finish(in: queue, at: now)
             for token in tokens {
                 outcomes.append(try requests.acknowledge(token, in: queue, &table, at: now))
             }
         case .extend(let tokens, let duration, let worker):
             workers.note(worker, of: queue, busyFor: duration, at: now)
+            workers.progress.know(queue, at: now)
             for token in tokens {
                 outcomes.append(try requests.extend(token, by: duration, in: &table, at: now))
             }
         case .release(let tokens, let delay):
+            workers.progress.move(queue, at: now)
             for token in tokens {
                 outcomes.append(try requests.release(token, delay: delay, in: &table, at: now))
             }
@@ -285,6 +288,7 @@ package struct Holder: Sendable {
             for queue in all?.sorted() ?? [request.queue] {
                 var count = try exchange.requests.count(queue, in: &table, at: now)
                 count.workers = workers.count(of: queue, at: now)
+                count.standstill = workers.progress.standstill(of: count, at: now)
                 if count != QueueCount(queue: queue) { counts.append(count) }
             }
             return .counts(counts, limitBytes: limitBytes)

@@ -16,6 +16,8 @@ package struct QueueCount: Equatable, Sendable {
     package var workers: Int = 0
     /// How long the first waiting job has been due.
     package var oldest: Duration?
+    /// See `QueueProgress.standstill`; it does not travel to other members.
+    package var standstill: Duration?
 }
 
 /// What is on one member's disk, for a drain or a stop.

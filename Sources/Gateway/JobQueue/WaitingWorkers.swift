@@ -35,6 +35,7 @@ struct WaitingWorkers: Sendable {
     private var presentCount: Int = 0
     private var nextPruning: Instant = .origin
     private var woken: Set<String> = []
+    var progress: QueueProgress = QueueProgress()
     /// No line wakes earlier.
     private(set) var nextDeadline: Instant?
 
@@ -93,6 +94,7 @@ struct WaitingWorkers: Sendable {
             for (wait, jobs) in try serve(&line, of: queue, by: requests, in: &table, at: now) {
                 queueOfTicket[wait.ticket] = nil
                 note(wait.worker, of: queue, busyFor: jobs.isEmpty ? .zero : wait.duration, at: now)
+                if !jobs.isEmpty { progress.move(queue, at: now) }
                 outputs.append(.reply(.leased(jobs), to: wait.ticket))
             }
             guard !line.waits.isEmpty else { continue }

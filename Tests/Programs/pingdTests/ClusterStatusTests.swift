@@ -81,6 +81,28 @@ import Testing
         #expect(try status(first, "?local=true").ok)
     }
 
+    @Test func `a site that hangs is not well at any node, also if its visitors give up`() throws {
+        let server = try ScriptedServer { connection, _ in
+            guard let head = try? connection.head() else { return }
+            if "\(head)".contains("/hang") {
+                _ = try? connection.head()
+            } else {
+                try? connection.send("HTTP/1.1 204 X\r\nConnection: close\r\n\r\n")
+            }
+        }
+        let back = try NodeProcess("back", ["--service", "web=\(server.url)"])
+        let (node, listener) = try gateway("web1", ["--join", back.address])
+        try eventually { try node.ask("GET /services/web/proxy/").status == 204 }
+        let visitors = try (0..<3).map { _ in
+            try TestConnection(listener, request: "GET /hang", host: "a.test")
+        }
+        try eventually { try status(back).unchecked?.first?.hasPrefix("The service web may") == true }
+        for visitor in visitors { visitor.socket.shutDown() }
+        try eventually { try status(back).findings.map(\.code) == ["service-hanging"] }
+        #expect(try node.ask("GET /services/web/proxy/").status == 204)
+        try eventually { try status(back).ok }
+    }
+
     @Test func `a site's figures and failures are summed over its gateways`() throws {
         let server = try ScriptedServer { connection, _ in
             guard let head = try? connection.head() else { return }

@@ -61,7 +61,8 @@ private final class Scene {
         #expect(advice.components(separatedBy: "pingctl ").count == commands.count + 1, "\(advice)")
         #expect(host == "desk" || advice.lowercased().contains("on \(host)"), "\(advice)")
         for (command, status) in commands {
-            #expect(advice.contains(command), "\(advice)")
+            // No word of the sentence may seem to belong to the command.
+            #expect([".", ",", ";"].contains { (advice + ".").contains(command + $0) }, "\(advice)")
             let line = values.reduce(command) {
                 $0.replacingOccurrences(of: $1.key, with: $1.value)
             }
@@ -144,9 +145,9 @@ extension RealPrograms {
             try scene.follow(
                 "queue-without-worker",
                 ["pingctl consume --queue q -- COMMAND": 0],
-                values: ["-- COMMAND": "--drain -- true"]
+                values: ["-- COMMAND": "--count 1 -- true"]
             )
-            try scene.follow("holder-away", ["pingctl forget back2": 0])
+            try scene.follow("holder-away", ["pingctl doctor": 1, "pingctl forget back2": 0])
         }
     }
 }

@@ -143,6 +143,7 @@ final class NodeFeatures: Sendable {
             queues: queues,
             counts: counts,
             monitor: monitor,
+            traffic: traffic,
             services: localServices,
             expected: expected,
             certificates: certificates,

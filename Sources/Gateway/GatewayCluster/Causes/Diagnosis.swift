@@ -118,7 +118,7 @@ extension MemberCause {
         case .crashLoop: return "Read the log of \(member) on \(host), and that of its kernel."
         case .stuck: return "Run pingctl doctor; if the link works, check the disk of \(member)."
         case .notJoined:
-            return "Run pingctl status on \(host); compare --serf and --join with the others."
+            return "On \(host), run pingctl status; compare --serf and --join with the others."
         case .unexplained:
             return "Check \(member) (\(place.address)), and ask the others with pingctl doctor."
         case .notReturned:
@@ -132,8 +132,7 @@ extension MemberCause {
         case .unreachable:
             return "Check whether \(host) runs, then the network and the firewalls between."
         case .otherKey:
-            return "Compare the keys of \(member) with those of the others; on each, pingctl keys "
-                + "lists them."
+            return "Compare the keys of \(member) with those of the others. On each, run pingctl keys."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
         case .nameClaimed: return Self.renaming(place, observations)
         case .wrongAddress: return Self.readdressing(place, observations)

@@ -33,6 +33,7 @@ struct ClusterView: Equatable, Sendable {
     var moreTroubles = 0
     /// Findings about the member itself.
     var findings: [FindingBody] = []
+    var unchecked: [String] = []
     /// The living members; `nil` if the asker knows the same, or there are too many.
     var members: [String]?
     /// Members whose state has changed lately, if `members` has names.
@@ -86,6 +87,7 @@ extension ClusterView {
         json.openArray()
         for finding in findings { json.write(finding) }
         json.closeArray()
+        if !unchecked.isEmpty { json.member("unchecked", unchecked) }
         json.member("members", members)
         if members != nil { json.member("unsettled", unsettled) }
         if refusedReturns != RefusedReturns() {
@@ -116,6 +118,8 @@ extension ClusterView {
                 findings = try json.array(atMost: 16) { json throws(JSONError) in
                     try FindingBody(from: &json)
                 }
+            case "unchecked":
+                unchecked = try json.texts(atMost: SharedFindings.gapLimit, ofBytes: 512)
             case "hasQueues": hasQueues = try json.bool()
             case "members": members = try json.names()
             case "unsettled": unsettled = try json.names()

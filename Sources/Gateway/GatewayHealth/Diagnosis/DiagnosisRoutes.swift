@@ -27,6 +27,7 @@ package struct DiagnosisRoutes: Sendable {
         queues: JobQueues,
         counts: NamedCounts,
         monitor: RequestMonitor,
+        traffic: ServiceTraffic,
         services: LocalServices,
         expected: ExpectedServices,
         certificates: CertificateDriver,
@@ -45,6 +46,7 @@ package struct DiagnosisRoutes: Sendable {
             counts: counts,
             recent: RecentCounts(),
             monitor: monitor,
+            traffic: traffic,
             services: services,
             expected: expected,
             certificates: certificates

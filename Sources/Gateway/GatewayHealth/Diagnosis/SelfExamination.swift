@@ -11,6 +11,7 @@ import Journal
 import LinkDiagnosis
 import Memberlist
 import Reactor
+import ServiceRouting
 import TextForms
 
 /// Finds everything that is wrong as far as this node alone can tell.
@@ -71,6 +72,7 @@ struct SelfExamination: Sendable {
     let counts: NamedCounts
     let recent: RecentCounts
     let monitor: RequestMonitor
+    let traffic: ServiceTraffic
     let services: LocalServices
     let expected: ExpectedServices
     let certificates: CertificateDriver
@@ -108,6 +110,9 @@ struct SelfExamination: Sendable {
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         figures.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
+        figures.traffic.silences = traffic.silences.mapValues {
+            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
+        }
         figures.expectations = expected.all
         figures.traffic.standbys = services.failingStandbys
         figures.lacksRoomForJobTag = queues.lacksRoomForTag
@@ -115,6 +120,7 @@ struct SelfExamination: Sendable {
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         figures.add(kept?.takeover, among: roster.snapshot)
+        figures.standstills = await ownQueues?.standstills ?? []
         return Result(
             report: report,
             roster: roster.snapshot,

@@ -47,6 +47,8 @@ struct ViewComparison: Sendable {
                 facts.reported.append(finding)
             }
         }
+        facts.gaps += witnesses.filter { $0.name != asker }.flatMap(\.view.unchecked)
+            .prefix(SharedFindings.findingLimit)
     }
 
     /// Members that answer, though some consider them dead, unless a fault of a link explains it.

@@ -48,6 +48,7 @@ package struct ViewExchange: Sendable {
             clock: WallClock.microseconds / 1_000,
             troubles: found.troubles,
             findings: found.node.findings.bySeverity,
+            unchecked: found.node.unchecked,
             refusedReturns: found.refusedReturns,
             hasQueues: found.queues?.isEmpty == false
         )

@@ -48,6 +48,8 @@ package final class ExaminationTimer: Sendable {
             $0.nextRecord = MonotonicClock.now + interval
         }
         examination.feed.whenTroubled { [weak self] in self?.examineSoon() }
+        examination.traffic.whenHanging { [weak self] in self?.examineSoon() }
+        examination.queues.whenDiskIsFull { [weak self] in self?.examineSoon() }
         // Requests can fail and recover between two examinations.
         Task { [weak self, onsets = examination.monitor.onsets] in
             for await _ in onsets {

@@ -123,8 +123,8 @@ struct MemberReports: Sendable {
     var unchecked: [String] {
         let missing = coverage.missing
         let sentence =
-            "The present findings of \(missing.inWords) are not known; pingctl doctor tests "
-            + "the links to \(missing.count == 1 ? "it" : "them")."
+            "The present findings of \(missing.inWords) are not known. To test the links: "
+            + "pingctl doctor."
         return (missing.isEmpty ? [] : [sentence]) + gaps.prefix(SharedFindings.findingLimit)
     }
 

@@ -58,6 +58,9 @@ final class JobDriver: Sendable {
     private let holder = Mutex<Holder?>(nil)
     private let alarm = Alarm()
 
+    /// Runs each time that a job is refused for that reason.
+    let whenDiskIsFull: Mutex<(@Sendable () -> Void)?> = Mutex(nil)
+
     /// - `whenChanged`: must not block.
     init(
         _ access: NodeAccess,
@@ -87,6 +90,7 @@ final class JobDriver: Sendable {
             guard case .reply(let reply, _) = await output(for: { .request(request, $0) }) else {
                 return .failed
             }
+            if case .refused(.diskFull, _) = reply { whenDiskIsFull.withLock { $0 }?() }
             return reply
         }
     }

@@ -51,6 +51,11 @@ package final class JobQueues: Sendable {
         watch = QueueWatch(client)
     }
 
+    /// Sets the function that runs when this node's disk has no room for a job.
+    package func whenDiskIsFull(_ hook: @escaping @Sendable () -> Void) {
+        driver?.whenDiskIsFull.withLock { $0 = hook }
+    }
+
     /// Lets the other holders take over while the journal fails.
     private static func announce(
         _ health: JobDriver.Health,

@@ -21,6 +21,12 @@ package struct QueueReport: Sendable {
     package let stopped: [(member: String, known: Duration)]
     /// `nil` if this node has no disk for jobs, or does not know what is on it.
     fileprivate let own: QueueReply?
+
+    /// The queues of this node in which no job has begun or ended for unusually long.
+    package var standstills: [(queue: String, time: Duration)] {
+        guard case .counts(let counts, _) = own else { return [] }
+        return counts.compactMap { count in count.standstill.map { (count.queue, $0) } }
+    }
 }
 
 /// Counts queues for `GET /metrics`, `status` and `doctor`, and asks no more members than needed.

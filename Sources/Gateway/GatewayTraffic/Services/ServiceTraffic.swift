@@ -5,7 +5,7 @@ package import GatewayCluster
 import GatewayRequests
 import Memberlist
 import Reactor
-import ServiceRouting
+package import ServiceRouting
 import Synchronization
 
 /// This node's requests to services: where each goes, and whether its instance hangs.
@@ -61,6 +61,11 @@ package final class ServiceTraffic: Sendable {
         var lastAttempt: UInt64 = 0
         /// Members whose ping is under way.
         var pinged: Set<String> = []
+        /// Only for the services at which requests have waited.
+        var hangs: [ServiceName: HangWatch] = [:]
+        /// The services that hang, and whether that is certain, as last reported.
+        var hanging: [ServiceName: Bool] = [:]
+        var whenHanging: (@Sendable () -> Void)?
     }
 
     private let access: NodeAccess
@@ -154,6 +159,8 @@ package final class ServiceTraffic: Sendable {
         change(attempt) { load in
             load.balancer.responded(attempt.instance, status: status, after: time, at: now)
             if status < 400 { load.quick.note(target, answeredAfter: time) }
+        } ifWaiting: {
+            $0.responded(after: time, at: now)
         }
     }
 
@@ -161,19 +168,58 @@ package final class ServiceTraffic: Sendable {
         change(attempt) { load in
             if hasFailed { load.balancer.failed(attempt.instance, at: MonotonicClock.now) }
             load.balancer.end(at: attempt.instance)
+        } ifWaiting: {
+            if !hasFailed, MonotonicClock.now - attempt.start >= HangWatch.waitTime {
+                $0.abandoned()
+            }
         }
     }
 
-    private func change(_ attempt: Attempt, _ body: (inout Load) -> Void) {
+    private func change(_ attempt: Attempt, _ body: (inout Load) -> Void, ifWaiting watch: (inout HangWatch) -> Void) {
         state.withLock { state in
             let slot: Int = attempt.slot.exchange(-1, ordering: .relaxed)
-            if slot >= 0 { state.waiting.remove(at: slot) }
+            if slot >= 0 {
+                state.waiting.remove(at: slot)
+                if let index = state.hangs.index(forKey: attempt.service) {
+                    watch(&state.hangs.values[index])
+                }
+            }
             guard let index = state.loads.index(forKey: attempt.service) else { return }
             body(&state.loads.values[index])
         }
     }
 
     // MARK: Instances that hang
+
+    /// The services that seem to hang, by name.
+    package var silences: [String: HangWatch.Silence] {
+        let now = MonotonicClock.now
+        let silences = state.withLock(\.hangs).compactMapValues { $0.silence(at: now) }
+        return Dictionary(uniqueKeysWithValues: silences.map { ($0.key.text, $0.value) })
+    }
+
+    /// Sets the function that runs when `silences` gets worse.
+    package func whenHanging(_ hook: @escaping @Sendable () -> Void) {
+        state.withLock { $0.whenHanging = hook }
+    }
+
+    private func noteWaits(_ attempts: [Attempt], at now: Instant) {
+        let hook: (@Sendable () -> Void)? = state.withLock { state in
+            // An attempt may have got its response since the list was made.
+            for attempt in attempts
+            where now - attempt.start >= HangWatch.waitTime
+                && attempt.slot.load(ordering: .relaxed) >= 0
+            {
+                state.hangs[attempt.service, default: HangWatch()]
+                    .waits(attempt.number, since: attempt.start, at: now)
+            }
+            state.hangs = state.hangs.filter { !$1.isIdle(at: now) }
+            let hanging = state.hangs.compactMapValues { $0.silence(at: now)?.isCertain }
+            let former = exchange(&state.hanging, with: hanging)
+            return hanging.contains { former[$0] != $1 } ? state.whenHanging : nil
+        }
+        hook?()
+    }
 
     private func lookForStalls(after now: Instant) {
         alarm.set(to: now + Self.watchInterval) { [weak self] in self?.lookForStalls() }
@@ -187,12 +233,14 @@ package final class ServiceTraffic: Sendable {
             state.isWatching = state.waiting.count > 0
             return state.waiting.all
         }
+        let stalled = waiting.filter { now - $0.attempt.start >= Self.watchInterval }
+            .sorted { $0.attempt.number < $1.attempt.number }
+        noteWaits(stalled.map(\.attempt), at: now)
         guard !waiting.isEmpty else { return }
         lookForStalls(after: now)
-        let stalled = waiting.filter { now - $0.attempt.start >= Self.watchInterval }
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         var occupied: [ServiceName: Set<InstanceKey>] = [:]
-        for (attempt, interrupt) in stalled.sorted(by: { $0.attempt.number < $1.attempt.number })
+        for (attempt, interrupt) in stalled
         where catalog[attempt.service]?.candidates.stalled.contains(attempt.instance) == true {
             let isOldest: Bool = occupied[attempt.service, default: []].insert(attempt.instance)
                 .inserted

@@ -90,7 +90,11 @@ struct StatusCommand: TableCommand {
         if !node.address.isEmpty, counts.alive > 1, status.ok || status.reports != nil {
             report.add(status.reports.map(scope) ?? "this node's view", behind: "scope    ")
         }
-        for finding in status.findings { report.add(finding, showsEvidence: false) }
+        for var finding in status.findings {
+            // Observations of members are long, and their summary has the cause.
+            finding.evidence = finding.subject == nil ? [] : Array(finding.evidence.prefix(3))
+            report.add(finding, showsEvidence: true)
+        }
         report.add(unchecked: status.unchecked ?? [])
         return report.text
     }

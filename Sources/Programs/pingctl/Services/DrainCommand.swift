@@ -178,7 +178,7 @@ struct RetireServiceCommand: NodeCommand {
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }
         guard !answer.body.retired else { return .done }
         session.console.complain(
-            "this node has lost no instance of \(name); pingctl doctor names the node that has"
+            "this node has lost no instance of \(name); pingctl status names the node that has"
         )
         return .no
     }
