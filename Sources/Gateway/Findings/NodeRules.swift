@@ -200,7 +200,8 @@ enum NodeRules {
                     .incompatibleVersions,
                     of: node.name,
                     "\(node.name) ignores a member with incompatible protocol versions.",
-                    advice: "Compare protocol and delegate of the members: pingctl members -o json.",
+                    advice:
+                        "Compare protocol and delegate of the members: pingctl members -o json.",
                     evidence: ["It dropped \(versions) messages of that member \(time)."]
                 )
             )

@@ -179,7 +179,7 @@ struct QueueRules {
             let advice =
                 if !restarting.isEmpty {
                     "Wait for \(restarting.inWords). To see when the copies are made: "
- + "pingctl queues."
+                        + "pingctl queues."
                 } else if facts.holding.count > 1 {
                     "See whether they get fewer: pingctl queues. If not, check the disks and links "
                         + "of \(queue.holders.inWords): pingctl doctor."

@@ -61,7 +61,8 @@ struct TrafficRules {
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
         let standbys = node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
         let hanging = silences.filter(\.value.isCertain).map(hanging)
-        let kinds = ExpectationRules(node: node).kinds + [failing, hanging, flaps.map(flapping), standbys]
+        let kinds =
+            ExpectationRules(node: node).kinds + [failing, hanging, flaps.map(flapping), standbys]
         return kinds.flatMap(first)
     }
 
@@ -113,7 +114,9 @@ struct TrafficRules {
             $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
         }
         let isDown: Bool =
-            all.contains { !Set($0.codes).isDisjoint(with: ["no-healthy-instance", "unknown-service"]) }
+            all.contains {
+                !Set($0.codes).isDisjoint(with: ["no-healthy-instance", "unknown-service"])
+            }
             || node.expectations.contains { $0.service == service && $0.isMissing }
         var seen: Set<String> = []
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }

@@ -53,7 +53,7 @@ enum Program {
             console.write(HelpScreen.fitted(PingctlCommand.fullMessage(for: error)) + "\n")
             return .done
         }
-        console.complain(UsageAdvice(on: arguments).sentence(sentence(error), on: arguments))
+        console.complain(UsageAdvice(on: arguments).sentence(sentence(error)))
         return .usage
     }
 

@@ -28,7 +28,8 @@ import Testing
         #expect(standstill(progress, at: 500, waiting: 59) == nil)
     }
 
-    @Test func `a long job that succeeds raises the limit for a day, and one that fails does not`() {
+    @Test func `a long job that succeeds raises the limit for a day, and one that fails does not`()
+    {
         var progress = QueueProgress()
         progress.move("q", at: at(0))
         progress.move("q", at: at(300))

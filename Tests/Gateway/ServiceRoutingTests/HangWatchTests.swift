@@ -9,7 +9,12 @@ import Testing
 @Suite(.scoped) struct HangWatchTests {
     private func at(_ seconds: Int) -> Instant { .origin + .seconds(seconds) }
 
-    private func wait(_ numbers: ClosedRange<UInt64>, from start: Int, to end: Int, _ watch: inout HangWatch) {
+    private func wait(
+        _ numbers: ClosedRange<UInt64>,
+        from start: Int,
+        to end: Int,
+        _ watch: inout HangWatch
+    ) {
         for second in start + 3...end {
             for number in numbers { watch.waits(number, since: at(start), at: at(second)) }
         }

@@ -13,17 +13,17 @@ import Testing
     @Test(arguments: [
         (["members", "--foo"], "unknown option '--foo'"),
         (["members", "--meta", "zone"], "write a tag as KEY=VALUE, not \"zone\""),
-        (["memb"], "unknown command \"memb\"; try: pingctl members"),
+        (["memb"], "unknown command \"memb\"; did you mean pingctl members?"),
         (
-            ["-o", "json", "mesages"],
-            "unknown command \"mesages\"; try: pingctl messages -o json"
+            ["mesages", "-o", "json"],
+            "unknown command \"mesages\"; did you mean pingctl messages?"
         ),
-        (["keygen"], "unknown command \"keygen\"; try: pingctl keys generate"),
+        (["keygen"], "unknown command \"keygen\"; use pingctl keys generate"),
         (
             ["force-leave", "x"],
-            "unknown command \"force-leave\"; try: pingctl forget x"
+            "unknown command \"force-leave\"; use pingctl forget"
         ),
-        (["logs"], "unknown command \"logs\"; try: pingctl history"),
+        (["logs"], "unknown command \"logs\"; use pingctl history"),
         (["nonsense"], "unknown command \"nonsense\" (see pingctl --help)"),
         (["history", "--limit", "0"], "--limit must be at least 1"),
         (["forget"], "missing expected argument '<name> ...'"),
@@ -57,7 +57,7 @@ import Testing
         (["send", "--to", "a", "--owner", "b", "--text", "x"], "use either --to or --owner"),
         (["messages", "--limit", "0"], "--limit must be at least 1"),
         (["messages", "--after=-1"], "the value '-1' is invalid for '--after <seq>'"),
-        (["messages", "--folow"], "unknown option '--folow'; try: pingctl messages --follow"),
+        (["messages", "--folow"], "unknown option '--folow'. Did you mean '--follow'?"),
         (["events", "--reconnect", "soon"], "the value 'soon' is invalid for '--reconnect"),
         (["ping", "--count", "0"], "--count must be at least 1"),
         (["ping", "--interval", "9ms"], "--interval must be at least 10ms"),
@@ -67,7 +67,7 @@ import Testing
         (["meta", "set", "--json", "a={"], "--json needs a JSON value in \"a={\""),
         (["meta", "set"], "missing expected argument '<key=value> ...'"),
         (["meta", "nope"], "unknown command \"meta nope\" (see pingctl meta --help)"),
-        (["keys", "lst"], "unknown command \"keys lst\"; try: pingctl keys list"),
+        (["keys", "lst"], "unknown command \"keys lst\"; did you mean pingctl keys list?"),
         (["rpc", "serve"], "missing expected argument '<method>'; for example: pingctl"),
         (["join"], "missing expected argument '<address> ...'"),
         (["owner"], "missing expected argument '<key>'"),

@@ -294,7 +294,7 @@ import Testing
         (["consumers", "dead", "--limit", "0"], "--limit must be at least 1"),
         (
             ["consumers", "forgt", "a"],
-            "unknown command \"consumers forgt\"; try: pingctl consumers forget a"
+            "unknown command \"consumers forgt\"; did you mean pingctl consumers forget?"
         ),
         (["send", "--ttl", "1h", "--text", "x"], "--ttl works only with --durable"),
         (

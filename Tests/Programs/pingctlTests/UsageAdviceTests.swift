@@ -7,81 +7,18 @@ import Testing
 
 @testable import pingctl
 
-/// A command line that cannot work gets the one that was probably meant.
+/// A command line that cannot work gets a next step.
 @Suite(.scoped) struct UsageAdviceTests {
-    private static func line(for typed: String) -> String? {
-        let words = typed.split(separator: " ").map(String.init)
-        return UsageAdvice(on: words).line?.joined(separator: " ")
-    }
-
-    @Test(arguments: [
-        ("send db-1 hello", "send --to db-1 --text hello"),
-        ("send -t db-1 -m hello", "send --to db-1 --text hello"),
-        ("send db-1 --text hello", "send --to db-1 --text hello"),
-        ("send --to db-1 hello", "send --to db-1 --text hello"),
-        (#"send db-1 {"a":1}"#, #"send --to db-1 --json {"a":1}"#),
-        ("send hello", "send --text hello"), ("broadcast hello", "broadcast --text hello"),
-        ("wait 5", "wait --members 5"), ("wait a b", "wait --member a --member b"),
-        ("history web3", "history --member web3"), ("status web2", "status --node web2"),
-        ("events member-dead", "events --types member-dead"),
-        ("events ./notify -v", "events -- ./notify -v"),
-        ("consume jobs ./run --fast", "consume jobs -- ./run --fast"),
-        ("rpc serve upper tr a-z A-Z", "rpc serve upper -- tr a-z A-Z"),
-        ("members --folow", nil), ("messages --folow", "messages --follow"),
-        ("members --wach", "members --watch"),
-    ])
-    func `words in the wrong place are put into the right one`(typed: String, meant: String?) {
-        #expect(Self.line(for: typed) == meant)
-    }
-
-    @Test(arguments: [
-        // serf and consul
-        ("force-leave web3", "forget web3"), ("force-leave -prune web3", "forget web3"),
-        ("info", "self"), ("monitor", "events"), ("keygen", "keys generate"),
-        ("keys -list", "keys list"), ("tags -set zone=a", "meta set zone=a"),
-        ("tags -delete zone", "meta unset zone"),
-        ("members -status alive", "members --state alive"),
-        ("members -tag zone=a", "members --meta zone=a"), ("catalog nodes", "members"),
-        ("snapshot save x", "backup x"), ("event -coalesce deploy", "event --coalesce deploy"),
-        ("query -tag role=db -relay-factor 2 load", "query --tag role=db --relay 2 load"),
-        ("keys -rotate", "keys rotate"), ("rotate", "keys rotate"), ("latency web3", "rtt web3"),
-        ("tls create web1", "tls init web1"),
-        // kubectl
-        ("get members", "members"), ("get nodes web3", "members web3"),
-        ("describe node web3", "members web3"), ("delete node web3", "forget web3"),
-        ("members -l zone=a", "members --meta zone=a"), ("members -w", "members --watch"),
-        ("config use-context prod", "context use prod"), ("top", "metrics"),
-        ("logs", "history"), ("logs -f", "events"),
-        // tail, ping, curl and others
-        ("messages --tail 5", "messages --limit 5"), ("messages -n 5", "messages --limit 5"),
-        ("messages -f", "messages --follow"), ("events -f", "events"),
-        ("ping -c 3 web2", "ping --count 3 web2"),
-        ("bench -n 100 -c 4", "bench --count 100 --concurrency 4"),
-        ("members --json", "members -o json"), ("--json members", "members -o json"),
-        ("list", "members"), ("nodes", "members"), ("/members", "members"),
-        ("http://127.0.0.1:1/members", "members --url http://127.0.0.1:1"),
-        ("version", "--version"),
-    ])
-    func `habits of other programs lead to a command`(typed: String, meant: String) {
-        #expect(Self.line(for: typed) == meant)
-    }
-
     @Test(arguments: [
         ("kv get x", "meta set"), ("agent", "pingd --help"), ("members --token x", "--token-file"),
-        ("members -k", "--cacert"), ("keys -install secret", "keys install FILE"),
+        ("members --token=secret", "--token-file"), ("members -k", "--cacert"),
+        ("keys -install secret", "keys install FILE"), ("info", "pingctl self"),
     ])
-    func `what pingctl cannot do comes with another way`(typed: String, way: String) {
-        let words = typed.split(separator: " ").map(String.init)
-        let sentence = UsageAdvice(on: words).sentence("", on: words)
-        #expect(sentence.contains(way), "\(sentence)")
+    func `what pingctl cannot do comes with another way`(typed: String, way: String) throws {
+        let said = try TestProgram("pingctl").run(typed.split(separator: " ").map(String.init)).errors
+        #expect(said.contains(way), "\(said)")
         // A secret is not repeated, as standard error may go to a log.
-        #expect(!sentence.contains("secret"))
-    }
-
-    @Test func `a line to copy is one that a shell reads as it was meant`() {
-        let words = ["send", "db-1", "it's $HOME"]
-        let sentence = UsageAdvice(on: words).sentence("", on: words)
-        #expect(sentence.hasSuffix(#"; try: pingctl send --to db-1 --text 'it'\''s $HOME'"#))
+        #expect(!said.contains("secret"))
     }
 
     @Test func `a huge or odd command line gets an answer as soon as any other`() {
@@ -89,8 +26,7 @@ import Testing
             for words in [
                 [word], ["members", "--" + word], ["send", word, word], ["keys", word],
             ] {
-                let sentence = UsageAdvice(on: words).sentence("no", on: words)
-                #expect(sentence.utf8.count < 400_000)
+                #expect(UsageAdvice(on: words).sentence("no").utf8.count < 400_000)
             }
         }
     }

@@ -96,7 +96,9 @@ import Testing
         let visitors = try (0..<3).map { _ in
             try TestConnection(listener, request: "GET /hang", host: "a.test")
         }
-        try eventually { try status(back).unchecked?.first?.hasPrefix("The service web may") == true }
+        try eventually {
+            try status(back).unchecked?.first?.hasPrefix("The service web may") == true
+        }
         for visitor in visitors { visitor.socket.shutDown() }
         try eventually { try status(back).findings.map(\.code) == ["service-hanging"] }
         #expect(try node.ask("GET /services/web/proxy/").status == 204)

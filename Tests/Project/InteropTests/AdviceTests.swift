@@ -62,7 +62,10 @@ private final class Scene {
         #expect(host == "desk" || advice.lowercased().contains("on \(host)"), "\(advice)")
         for (command, status) in commands {
             // No word of the sentence may seem to belong to the command.
-            #expect([".", ",", ";"].contains { (advice + ".").contains(command + $0) }, "\(advice)")
+            #expect(
+                [".", ",", ";"].contains { (advice + ".").contains(command + $0) },
+                "\(advice)"
+            )
             let line = values.reduce(command) {
                 $0.replacingOccurrences(of: $1.key, with: $1.value)
             }

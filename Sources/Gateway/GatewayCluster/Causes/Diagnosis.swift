@@ -132,7 +132,8 @@ extension MemberCause {
         case .unreachable:
             return "Check whether \(host) runs, then the network and the firewalls between."
         case .otherKey:
-            return "Compare the keys of \(member) with those of the others. On each, run pingctl keys."
+            return
+                "Compare the keys of \(member) with those of the others. On each, run pingctl keys."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
         case .nameClaimed: return Self.renaming(place, observations)
         case .wrongAddress: return Self.readdressing(place, observations)

@@ -175,7 +175,11 @@ package final class ServiceTraffic: Sendable {
         }
     }
 
-    private func change(_ attempt: Attempt, _ body: (inout Load) -> Void, ifWaiting watch: (inout HangWatch) -> Void) {
+    private func change(
+        _ attempt: Attempt,
+        _ body: (inout Load) -> Void,
+        ifWaiting watch: (inout HangWatch) -> Void
+    ) {
         state.withLock { state in
             let slot: Int = attempt.slot.exchange(-1, ordering: .relaxed)
             if slot >= 0 {
