@@ -16,8 +16,11 @@ package struct BoundedQueue<Element: Sized> {
 
     @inlinable
     package init(countLimit: Int, byteLimit: Int) {
-        (self.countLimit, self.byteLimit) = (countLimit, byteLimit)
-        (storage, storedBytes, droppedCount) = ([], 0, 0)
+        self.countLimit = countLimit
+        self.byteLimit = byteLimit
+        storage = []
+        storedBytes = 0
+        droppedCount = 0
     }
 
     /// The elements that are kept, the oldest first.

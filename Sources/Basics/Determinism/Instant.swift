@@ -47,7 +47,8 @@ package struct Instant: Hashable, Comparable, Sendable {
 extension Duration {
     /// The whole nanoseconds of this duration, saturating at about 292 years.
     package var nanoseconds: Int64 {
-        let (high, low) = (Int64(attoseconds >> 64), UInt64(truncatingIfNeeded: attoseconds))
+        let high = Int64(attoseconds >> 64)
+        let low = UInt64(truncatingIfNeeded: attoseconds)
         // One division of the processor; `components` takes ten times as long.
         guard (-500_000_000..<500_000_000).contains(high) else { return high < 0 ? .min : .max }
         return Int64(1_000_000_000).dividingFullWidth((high, low)).quotient

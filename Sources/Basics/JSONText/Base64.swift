@@ -32,10 +32,11 @@ package enum Base64 {
     static func encode(_ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>) {
         precondition(text.count >= length(of: bytes.count), "no room for the text")
         let alphabet: UnsafePointer<UInt8> = alphabet.utf8Start
-        var (place, index): (Int, Int) = (0, 0)
+        var place: Int = 0
+        var index: Int = 0
         while index < bytes.count {
             let left: Int = bytes.count &- index
-            var bits: Int = Int(bytes[index]) << 16
+            var bits = Int(bytes[index]) << 16
             if left > 1 { bits |= Int(bytes[index &+ 1]) << 8 }
             if left > 2 { bits |= Int(bytes[index &+ 2]) }
             text[place] = alphabet[bits >> 18]

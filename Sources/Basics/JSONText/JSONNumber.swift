@@ -45,7 +45,8 @@ extension JSONReader {
     /// Unlike `number`, it allocates no text.
     package mutating func plainUnsigned() -> UInt64? {
         skipWhitespace()
-        var (next, value): (Int, UInt64) = (offset, 0)
+        var next: Int = offset
+        var value: UInt64 = 0
         while next < end, case let digit = bytes[next] &- UInt8(ascii: "0"), digit < 10 {
             if value >= UInt64.max / 10 {
                 guard value == UInt64.max / 10, digit <= UInt64.max % 10 else { return nil }
@@ -61,7 +62,8 @@ extension JSONReader {
         {
             return nil
         }
-        (offset, atStart) = (next, false)
+        offset = next
+        atStart = false
         return value
     }
 

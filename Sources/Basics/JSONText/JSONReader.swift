@@ -15,7 +15,7 @@ package struct JSONReader {
     private(set) var end: Int
     /// The bytes of the strings that differ from their spelling, for `JSONString`.
     var resolved: [UInt8] = []
-    private var keys: OpenKeys = OpenKeys()
+    private var keys = OpenKeys()
     private var depth = 0
     /// Whether the next value is the first of its container, and has no comma before it.
     var atStart = true
@@ -36,7 +36,10 @@ package struct JSONReader {
     /// Offsets still count from the first of all bytes.
     package mutating func restart(in range: Range<Int>) {
         precondition(range.lowerBound >= 0 && range.upperBound <= bytes.count, "not in the bytes")
-        (offset, end, depth, atStart) = (range.lowerBound, range.upperBound, 0, true)
+        offset = range.lowerBound
+        end = range.upperBound
+        depth = 0
+        atStart = true
         if !resolved.isEmpty { resolved.removeAll(keepingCapacity: true) }
         keys.removeAll()
     }
@@ -138,7 +141,8 @@ package struct JSONReader {
             let ours: UInt64 = bytes.word(of: offset + done..<offset + earlier.count)
             guard ours == bytes.word(of: earlier.dropFirst(done)) else { return false }
         }
-        (offset, atStart) = (offset + earlier.count, false)
+        offset = offset + earlier.count
+        atStart = false
         return true
     }
 
@@ -176,7 +180,9 @@ package struct JSONReader {
         _ value: UnsafeBufferPointer<UInt8>,
         into result: UnsafeMutableBufferPointer<UInt8>
     ) -> Int {
-        var (count, inString, isEscaped): (Int, Bool, Bool) = (0, false, false)
+        var count: Int = 0
+        var inString: Bool = false
+        var isEscaped: Bool = false
         for byte in value {
             if inString {
                 inString = isEscaped || byte != UInt8(ascii: "\"")

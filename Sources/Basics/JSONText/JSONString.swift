@@ -142,7 +142,7 @@ extension JSONReader {
         offset += 1
         if !Self.isUTF8(resolved, start..<resolved.count) {
             guard dialect == .lenient else { throw .invalidUTF8(at: opening) }
-            let repaired: String = String(decoding: resolved[start...], as: UTF8.self)
+            let repaired = String(decoding: resolved[start...], as: UTF8.self)
             resolved.replaceSubrange(start..., with: repaired.utf8)
         }
         atStart = false

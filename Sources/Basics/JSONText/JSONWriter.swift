@@ -201,7 +201,8 @@ package enum JSONEscaping: Sendable {
     /// Appends valid UTF-8 in quotation marks; the runs between escapes are copied whole.
     func append(utf8 text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
-        var (start, index): (Int, Int) = (0, 0)
+        var start: Int = 0
+        var index: Int = 0
         while index < text.count {
             guard !isPlain(text[index]) else {
                 index &+= 1
@@ -213,7 +214,7 @@ package enum JSONEscaping: Sendable {
                 index += 1
             } else {
                 // Only 0xE2 comes here, which begins a character of three bytes.
-                let character: String = String(decoding: text[index..<index + 3], as: UTF8.self)
+                let character = String(decoding: text[index..<index + 3], as: UTF8.self)
                 for scalar in character.unicodeScalars { append(scalar, to: &bytes) }
                 index += 3
             }

@@ -23,7 +23,9 @@ package struct CivilDate: Equatable, Sendable {
             default: 31
             }
         guard year > 0, (1...12).contains(month), (1...length).contains(day) else { return nil }
-        (self.year, self.month, self.day) = (year, month, day)
+        self.year = year
+        self.month = month
+        self.day = day
     }
 
     /// Finds the date of a day in the year 1 or later.

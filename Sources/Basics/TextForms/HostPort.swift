@@ -37,7 +37,8 @@ package struct HostPort: Equatable, Sendable {
         guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")),
             !bytes[colon...].contains(UInt8(ascii: "]"))
         else {
-            (host, port) = (String(text), nil)
+            host = String(text)
+            port = nil
             return
         }
         let digits = text[bytes.index(after: colon)...]

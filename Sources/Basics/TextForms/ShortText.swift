@@ -27,7 +27,7 @@ package struct ShortText {
         _ write: (inout ShortText) -> Void
     ) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
-            var cursor: ShortText = ShortText(buffer: buffer)
+            var cursor = ShortText(buffer: buffer)
             write(&cursor)
             let text: UnsafeBufferPointer<UInt8> = cursor.written
             if bytes.capacity == 0 { bytes = [UInt8](text) } else { bytes.append(contentsOf: text) }
@@ -51,9 +51,11 @@ package struct ShortText {
     /// Writes a number in decimal.
     @inlinable @inline(__always)
     package mutating func put(digitsOf value: UInt64) {
-        var (length, bound): (Int, UInt64) = (1, 10)
+        var length: Int = 1
+        var bound: UInt64 = 10
         while length < Self.digitLimit, value >= bound {
-            (length, bound) = (length &+ 1, bound &* 10)
+            length = length &+ 1
+            bound = bound &* 10
         }
         guard let target = take(length) else { return }
         var rest: UInt64 = value

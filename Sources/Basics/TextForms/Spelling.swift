@@ -24,7 +24,8 @@ package enum Spelling {
         for candidate in known {
             guard let edits = distance(wanted, letters(candidate), atMost: limit) else { continue }
             guard edits > 0 else { return candidate }
-            (nearest, limit) = (candidate, edits - 1)
+            nearest = candidate
+            limit = edits - 1
         }
         return nearest
     }

@@ -63,7 +63,8 @@ extension StringProtocol {
 extension String {
     /// Compares byte by byte; `==` would take names that only look alike for the same.
     package func hasSameBytes(as other: String) -> Bool {
-        var (ours, theirs) = (self, other)
+        var ours = self
+        var theirs = other
         return ours.withUTF8 { ours in
             theirs.withUTF8 { ours.count == $0.count && ours.elementsEqual($0) }
         }

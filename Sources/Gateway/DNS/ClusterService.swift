@@ -95,7 +95,8 @@ package struct ClusterService: Sendable {
         response.records = answers + records.filter { !answers.contains($0) && !$0.isPointer }
         response.answerCount = answers.count
         if isLegacy {
-            (response.id, response.questions) = (query.id, query.questions)
+            response.id = query.id
+            response.questions = query.questions
             for index in response.records.indices {
                 response.records[index].lifetime = Self.shortLifetime
             }

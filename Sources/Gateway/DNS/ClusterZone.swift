@@ -64,7 +64,9 @@ package struct ClusterZone: Sendable {
         guard bytes.count <= Self.queryBytes, let query = try? DNSMessage(bytes), !query.isResponse
         else { return nil }
         var response = DNSMessage()
-        (response.id, response.operation, response.isResponse) = (query.id, query.operation, true)
+        response.id = query.id
+        response.operation = query.operation
+        response.isResponse = true
         response.wantsRecursion = query.wantsRecursion
         if query.questions.count == 1 { response.questions = query.questions }
         let options = query.records.filter(\.isOptions)
@@ -112,7 +114,8 @@ package struct ClusterZone: Sendable {
             let labels = question.name.labels(before: domain)
         else { return response.code = .refused }
         guard let directory else { return response.code = .serverFailure }
-        var (answers, additional): ([DNSRecord], [DNSRecord]) = ([], [])
+        var answers: [DNSRecord] = []
+        var additional: [DNSRecord] = []
         switch directory[labels] {
         case .missing: response.code = .noSuchName
         case .addresses where labels.isEmpty: (answers, additional) = top(question.type, directory)
@@ -132,7 +135,8 @@ package struct ClusterZone: Sendable {
         // The start of the zone says for how long the absence may be kept (RFC 2308 §3).
         let authority = answers.isEmpty ? [Self.record(domain, .zone)] : []
         response.records = answers + authority + additional
-        (response.answerCount, response.authorityCount) = (answers.count, authority.count)
+        response.answerCount = answers.count
+        response.authorityCount = authority.count
     }
 
     /// The records of the domain itself (RFC 2181 §6.1).

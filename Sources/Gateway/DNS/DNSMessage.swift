@@ -72,13 +72,13 @@ package struct DNSType: Hashable, Sendable {
     package let rawValue: UInt16
 
     package static let address = DNSType(rawValue: 1)
-    package static let server: DNSType = DNSType(rawValue: 2)
-    package static let zone: DNSType = DNSType(rawValue: 6)
+    package static let server = DNSType(rawValue: 2)
+    package static let zone = DNSType(rawValue: 6)
     package static let pointer = DNSType(rawValue: 12)
     package static let text = DNSType(rawValue: 16)
     package static let address6 = DNSType(rawValue: 28)
     package static let service = DNSType(rawValue: 33)
-    package static let options: DNSType = DNSType(rawValue: 41)
+    package static let options = DNSType(rawValue: 41)
     /// In a question: the changes of a zone (IXFR), and the whole zone (AXFR).
     static let transfers: [DNSType] = [DNSType(rawValue: 251), DNSType(rawValue: 252)]
     /// In a question: records of all types.
@@ -90,12 +90,12 @@ package struct DNSResponseCode: Hashable, Sendable {
     /// 0 to 15.
     let rawValue: UInt8
 
-    package static let noError: Self = Self(rawValue: 0)
-    package static let formatError: Self = Self(rawValue: 1)
-    package static let serverFailure: Self = Self(rawValue: 2)
-    package static let noSuchName: Self = Self(rawValue: 3)
-    package static let notImplemented: Self = Self(rawValue: 4)
-    package static let refused: Self = Self(rawValue: 5)
+    package static let noError = Self(rawValue: 0)
+    package static let formatError = Self(rawValue: 1)
+    package static let serverFailure = Self(rawValue: 2)
+    package static let noSuchName = Self(rawValue: 3)
+    package static let notImplemented = Self(rawValue: 4)
+    package static let refused = Self(rawValue: 5)
 }
 
 /// Why a DNS message cannot be read.

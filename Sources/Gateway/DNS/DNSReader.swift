@@ -13,7 +13,8 @@ extension DNSMessage {
         let flags = try reader.number()
         isResponse = flags & 0x8000 != 0
         operation = UInt8(flags >> 11 & 0xF)
-        (isTruncated, wantsRecursion) = (flags & 0x0200 != 0, flags & 0x0100 != 0)
+        isTruncated = flags & 0x0200 != 0
+        wantsRecursion = flags & 0x0100 != 0
         code = DNSResponseCode(rawValue: UInt8(flags & 0xF))
         let questionCount = Int(try reader.number())
         answerCount = Int(try reader.number())
@@ -41,7 +42,9 @@ private struct DNSReader {
     /// Reads a name, which may go on at an earlier place of the message (RFC 1035 §4.1.4).
     mutating func name() throws(DNSError) -> DNSName {
         var labels: [[UInt8]] = []
-        var (length, place, earliest) = (1, offset, offset)
+        var length = 1
+        var place = offset
+        var earliest = offset
         var end: Int?
         while place < bytes.count {
             let first = Int(bytes[place])
@@ -62,7 +65,8 @@ private struct DNSReader {
                 // Each leap goes further back than the last, so that the name has an end.
                 guard target < earliest else { throw .badName }
                 end = end ?? place + 2
-                (place, earliest) = (target, target)
+                place = target
+                earliest = target
             default: throw .badName
             }
         }

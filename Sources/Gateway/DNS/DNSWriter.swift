@@ -16,7 +16,8 @@ extension DNSMessage {
     /// The question and the options of EDNS always stay (RFC 6891 §7). Missing additional records
     /// are no truncation (RFC 2181 §9).
     func encoded(within limit: Int) -> (bytes: [UInt8], isTruncated: Bool) {
-        var (body, end) = (DNSWriter(), DNSWriter())
+        var body = DNSWriter()
+        var end = DNSWriter()
         for question in questions { body.question(question) }
         body.subject = questions.first?.name
         let options = records.filter(\.isOptions)
@@ -64,7 +65,8 @@ private struct DNSWriter {
         if message.wantsRecursion { flags |= 0x0100 }
         number(message.id)
         number(flags)
-        let (answers, authorities) = (message.answerCount, message.authorityCount)
+        let answers = message.answerCount
+        let authorities = message.authorityCount
         let additional = records - answers - authorities
         for count in [message.questions.count, answers, authorities, additional] {
             number(UInt16(clamping: count))

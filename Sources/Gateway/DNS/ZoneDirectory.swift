@@ -22,7 +22,10 @@ package struct ZoneDirectory: Sendable {
         package let weight: Int
 
         package init(member: String, host: Host, port: UInt16, weight: Int = 100) {
-            (self.member, self.host, self.port, self.weight) = (member, host, port, weight)
+            self.member = member
+            self.host = host
+            self.port = port
+            self.weight = weight
         }
     }
 
@@ -33,7 +36,8 @@ package struct ZoneDirectory: Sendable {
         let isComplete: Bool
 
         package init(_ instances: [Instance], isComplete: Bool = true) {
-            (self.instances, self.isComplete) = (instances, isComplete)
+            self.instances = instances
+            self.isComplete = isComplete
         }
     }
 
@@ -62,7 +66,8 @@ package struct ZoneDirectory: Sendable {
     let server: [UInt8]
 
     package init(server: [UInt8], services: @escaping Services) {
-        (self.server, self.services) = (server, services)
+        self.server = server
+        self.services = services
         for label in [Self.node, Self.service, Self.address] { members[[label]] = [] }
         members[[]] = []
         members[[Self.tcp, Self.service]] = []

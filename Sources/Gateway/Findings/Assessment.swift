@@ -12,7 +12,8 @@ package struct Assessment: Sendable {
     package var verdict: Verdict { Verdict(findings, unchecked: unchecked) }
 
     package init(_ facts: ClusterFacts) {
-        (findings, unchecked) = (facts.measured, [])
+        findings = facts.measured
+        unchecked = []
         var nodes: [FindingBody] = facts.reported
         if let node = value(of: facts.node) {
             nodes = node.findings + nodes
@@ -35,7 +36,7 @@ package struct Assessment: Sendable {
             unchecked += queues.unchecked
         }
         if let rings = value(of: facts.rings) {
-            let partitions: PartitionRules = PartitionRules(rings)
+            let partitions = PartitionRules(rings)
             applications += RingRules(instances: rings.instances).findings + partitions.findings
             unchecked += partitions.unchecked
         }
@@ -45,7 +46,7 @@ package struct Assessment: Sendable {
         findings = merger.absorb(into: findings)
         applications = merger.absorb(into: applications)
         nodes = merger.absorb(into: nodes) + merger.rest
-        let causes: PresentCauses = PresentCauses(findings + nodes + applications)
+        let causes = PresentCauses(findings + nodes + applications)
         findings =
             causes.withoutEffects(findings)
             + FindingMerger.bounded(causes.withoutEffects(nodes).summarised)
@@ -67,12 +68,12 @@ package struct Assessment: Sendable {
     /// Applies the rules that need the list of members.
     private mutating func judge(_ members: [MemberFacts], in facts: ClusterFacts) {
         if let routes = value(of: facts.routes) {
-            let alive: Set<String> = Set(members.filter { $0.state == .alive }.map(\.name))
-            let rules: RouteRules = RouteRules(facts: routes, alive: alive)
+            let alive = Set<String>(members.filter { $0.state == .alive }.map(\.name))
+            let rules = RouteRules(facts: routes, alive: alive)
             findings.removeAll(where: rules.isRefuted)
             findings += rules.findings(beside: findings)
         }
-        let rules: MemberRules = MemberRules(members: members)
+        let rules = MemberRules(members: members)
         // A node explains each absence with its own links.
         if facts.viewpoint == .outside { findings += rules.absences(beside: findings) }
         if case .known(let node) = facts.node {
@@ -150,7 +151,8 @@ extension [FindingBody] {
             let names: [String] = Set(alike.compactMap(\.member)).sorted()
             guard names.count > Self.shownOfOneKind else { return alike }
             var all: FindingBody = first
-            (all.member, all.subject) = (nil, nil)
+            all.member = nil
+            all.subject = nil
             all.summary = "\(names.count) members have the same problem. The first: \(all.summary)"
             all.evidence = ["The members are \(names.inWords)."]
             let reporters = Set(alike.flatMap { $0.reportedBy ?? [] })

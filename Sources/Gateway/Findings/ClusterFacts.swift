@@ -7,7 +7,7 @@ package struct ClusterFacts: Sendable {
     /// The members, former ones included.
     package var members: Collected<[MemberFacts]> = .notAsked
     package var services: Collected<[ServiceFacts]> = .notAsked
-    package var missingRecords: MissingRecords = MissingRecords()
+    package var missingRecords = MissingRecords()
     package var queues: Collected<QueueFacts> = .notAsked
     package var rings: Collected<RingFacts> = .notAsked
     /// The reason for each `ip:port` of the node's join list that has never answered.
@@ -54,7 +54,10 @@ package struct MemberFacts: Sendable {
     let since: Int64
 
     package init(_ name: String, at address: String, _ state: State, since: Int64) {
-        (self.name, self.address, self.state, self.since) = (name, address, state, since)
+        self.name = name
+        self.address = address
+        self.state = state
+        self.since = since
     }
 }
 
@@ -67,6 +70,7 @@ package struct RefusedReturns: Equatable, Sendable {
     package var otherLabel: [String]
 
     package init(otherKey: [String] = [], otherLabel: [String] = []) {
-        (self.otherKey, self.otherLabel) = (otherKey, otherLabel)
+        self.otherKey = otherKey
+        self.otherLabel = otherLabel
     }
 }

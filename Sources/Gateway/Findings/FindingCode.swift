@@ -149,7 +149,9 @@ extension FindingCode {
         let causes: [Cause]
 
         init(_ severity: Severity, from viewpoints: [Viewpoint] = [.inside], causes: [Cause] = []) {
-            (self.severity, self.viewpoints, self.causes) = (severity, viewpoints, causes)
+            self.severity = severity
+            self.viewpoints = viewpoints
+            self.causes = causes
         }
     }
 

@@ -22,7 +22,7 @@ package struct FindingTracker: Sendable {
     /// Returns what has changed; nothing ends unless the members are known, which rules need.
     package mutating func update(_ findings: [FindingBody], knowsMembers: Bool) -> [Change] {
         let present: [FindingBody] = findings.filter { !$0.isNote }
-        let identities: Set<String> = Set(present.map(\.identity))
+        let identities = Set<String>(present.map(\.identity))
         var changes: [Change] = []
         for (identity, entry) in open.sorted(by: { $0.key < $1.key }) where knowsMembers {
             let absences: Int = identities.contains(identity) ? 0 : entry.absences + 1

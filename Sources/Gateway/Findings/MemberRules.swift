@@ -11,7 +11,7 @@ struct MemberRules: Sendable {
     ///
     /// The tables drop a dead member after half a minute, and an observer's list keeps it.
     func absences(beside findings: [FindingBody]) -> [FindingBody] {
-        let named: Set<String> = Set(findings.compactMap(\.member))
+        let named = Set<String>(findings.compactMap(\.member))
         let absent: [MemberFacts] = members.filter {
             ($0.state == .dead || $0.state == .suspect) && !named.contains($0.name)
         }
@@ -86,7 +86,7 @@ struct MemberRules: Sendable {
         let away: [MemberFacts] = members.filter { $0.state == .left && witnesses[$0.name] != nil }
         guard !away.isEmpty else { return ([], []) }
         let hosts: [String: [MemberFacts]] = Dictionary(grouping: members, by: \.host)
-        let labelled: Set<String> = Set(returns.values.flatMap(\.otherLabel))
+        let labelled = Set<String>(returns.values.flatMap(\.otherLabel))
         let findings: [FindingBody] = firstFindings(of: away.filter { hosts[$0.host]?.count == 1 })
         {
             let isLabel: Bool = labelled.contains($0.name)

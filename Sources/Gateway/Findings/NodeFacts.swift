@@ -56,18 +56,18 @@ package struct NodeFacts: Sendable {
     package var lacksRoomForJobTag: Bool = false
     package var waitingMessages: UInt64 = 0
     /// The growth within `period`.
-    package var counts: Counts = Counts()
+    package var counts = Counts()
     package var period: Duration = .zero
     /// The growth in the last two to four minutes; `nil` if the node is younger.
     package var latest: Counts?
     /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
     package var certificateTime: Duration?
-    package var certificates: CertificateFacts = CertificateFacts()
+    package var certificates = CertificateFacts()
     package var openDescriptors: UInt64?
     package var maximumDescriptors: UInt64?
     /// `nil` for a node without a journal.
     package var storage: StorageFacts?
-    package var traffic: TrafficFacts = TrafficFacts()
+    package var traffic = TrafficFacts()
     /// For how long no job has begun or ended, in the queues where that is unusual.
     package var standstills: [(queue: String, time: Duration)] = []
     package var expectations: [ServiceExpectation] = []

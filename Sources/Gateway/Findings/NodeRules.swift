@@ -156,7 +156,8 @@ enum NodeRules {
     /// Refuted suspicions prove nothing alone: the accuser may have been the one that was cut off.
     private static func ownState(_ node: NodeFacts) -> [FindingBody] {
         var evidence: [String] = []
-        let (pauses, refutations) = (node.counts.pauses, node.counts.refutations)
+        let pauses = node.counts.pauses
+        let refutations = node.counts.refutations
         let time = recently(node)
         if pauses > 1 {
             evidence.append("It was paused for a second or more, \(pauses) times \(time).")

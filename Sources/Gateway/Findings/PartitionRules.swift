@@ -10,8 +10,8 @@ struct PartitionRules: Sendable {
     private(set) var unchecked: [String] = []
 
     init(_ facts: RingFacts) {
-        let known: Set<String> = Set(facts.instances.map(\.id))
-        let healthy: Set<String> = Set(facts.instances.filter(\.takesReads).map(\.id))
+        let known = Set<String>(facts.instances.map(\.id))
+        let healthy = Set<String>(facts.instances.filter(\.takesReads).map(\.id))
         let rings: [String: [RingFacts.Partition]] = Dictionary(
             grouping: facts.partitions,
             by: \.ring

@@ -35,8 +35,13 @@ package struct RingFacts: Sendable {
             heartbeat: (age: Int64, isStale: Bool),
             member: Membership
         ) {
-            (self.id, self.ring, self.address, self.state) = (id, ring, address, state)
-            (self.tokens, self.heartbeat, self.member) = (tokens, heartbeat, member)
+            self.id = id
+            self.ring = ring
+            self.address = address
+            self.state = state
+            self.tokens = tokens
+            self.heartbeat = heartbeat
+            self.member = member
         }
 
         /// Whether the instance is healthy for dskit's operation `Write`.
@@ -55,7 +60,10 @@ package struct RingFacts: Sendable {
         let owners: [String]
 
         package init(_ id: Int64, in ring: String, isActive: Bool, owners: [String]) {
-            (self.id, self.ring, self.isActive, self.owners) = (id, ring, isActive, owners)
+            self.id = id
+            self.ring = ring
+            self.isActive = isActive
+            self.owners = owners
         }
     }
 
@@ -63,6 +71,7 @@ package struct RingFacts: Sendable {
     let partitions: [Partition]
 
     package init(instances: [Instance], partitions: [Partition]) {
-        (self.instances, self.partitions) = (instances, partitions)
+        self.instances = instances
+        self.partitions = partitions
     }
 }

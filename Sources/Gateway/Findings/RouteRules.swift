@@ -16,7 +16,9 @@ package struct RouteFacts: Sendable {
     let linksAreTested: Bool
 
     package init(of node: String, _ routes: [String: Route], linksAreTested: Bool) {
-        (self.node, self.routes, self.linksAreTested) = (node, routes, linksAreTested)
+        self.node = node
+        self.routes = routes
+        self.linksAreTested = linksAreTested
     }
 }
 
@@ -45,10 +47,11 @@ struct RouteRules: Sendable {
 
     /// Returns the findings about routes; `links` are those that may already name the cause.
     func findings(beside links: [FindingBody]) -> [FindingBody] {
-        let named: Set<String> = Set(links.flatMap { ($0.members ?? []) + [$0.member ?? ""] })
+        let named = Set<String>(links.flatMap { ($0.members ?? []) + [$0.member ?? ""] })
         // A finding about this node alone covers all its links.
         let coversAll: Bool = links.contains { $0.member == facts.node && $0.members == nil }
-        var (detours, unreachable): ([(to: String, relay: String)], [String]) = ([], [])
+        var detours: [(to: String, relay: String)] = []
+        var unreachable: [String] = []
         for (name, route) in facts.routes.sorted(by: { $0.key < $1.key })
         where alive.contains(name) {
             switch route {

@@ -32,8 +32,10 @@ package struct ServiceFacts: Sendable {
         var label: String { id.map { "\(member)/\($0)" } ?? member }
 
         package init(at member: String, _ health: Health, since: Int64, evidence: String) {
-            (self.member, self.health) = (member, health)
-            (self.since, self.evidence) = (since, evidence)
+            self.member = member
+            self.health = health
+            self.since = since
+            self.evidence = evidence
         }
     }
 
@@ -43,7 +45,8 @@ package struct ServiceFacts: Sendable {
     package var mayHaveMore: Bool = false
 
     package init(_ name: String, _ instances: [Instance]) {
-        (self.name, self.instances) = (name, instances)
+        self.name = name
+        self.instances = instances
     }
 }
 
@@ -118,7 +121,7 @@ struct ServiceRules: Sendable {
     }
 
     private func outage(_ service: ServiceFacts) -> FindingBody? {
-        let healths: Set<ServiceFacts.Health> = Set(service.instances.map(\.health))
+        let healths = Set<ServiceFacts.Health>(service.instances.map(\.health))
         guard !healths.isEmpty else { return nil }
         let name: String = service.name
         let isIntended: Bool = healths.isSubset(of: [.left, .paused])

@@ -19,7 +19,8 @@ struct StorageRules {
     private let node: NodeFacts
 
     init(_ stored: StorageFacts, _ node: NodeFacts) {
-        (self.stored, self.node) = (stored, node)
+        self.stored = stored
+        self.node = node
     }
 
     var all: [FindingBody] {
@@ -191,7 +192,8 @@ struct StorageRules {
     private var outbox: [FindingBody] {
         let largest: [StorageFacts.Recipient] = stored.outbox.sorted { $0.messages > $1.messages }
         let findings: [FindingBody] = largest.compactMap { recipient in
-            let (isFilling, reason): (Bool, OutboxReason) = (recipient.isFilling, recipient.reason)
+            let isFilling: Bool = recipient.isFilling
+            let reason: OutboxReason = recipient.reason
             let isStranded = reason == .memberAway && recipient.age >= Self.restartTime
             guard isFilling || isStranded || reason == .inboxFull || reason == .notConfirmed else {
                 return nil

@@ -20,8 +20,10 @@ package struct TrafficFacts: Sendable {
         let since: Int64
 
         package init(_ failed: Int, of requests: Int, codes: [String], since: Int64) {
-            (self.failed, self.requests) = (failed, requests)
-            (self.codes, self.since) = (codes, since)
+            self.failed = failed
+            self.requests = requests
+            self.codes = codes
+            self.since = since
         }
     }
 
@@ -94,7 +96,7 @@ struct TrafficRules {
 
     /// The flapping instances of those members that have not reported any themselves.
     func others(beside reported: [FindingBody]) -> [FindingBody] {
-        let told: Set<String?> = Set(reported.filter { $0.kind == .instanceFlapping }.map(\.member))
+        let told = Set<String?>(reported.filter { $0.kind == .instanceFlapping }.map(\.member))
         return first(node.traffic.flaps.filter { !told.contains($0.member) }.map(flapping))
     }
 
@@ -140,7 +142,7 @@ struct TrafficRules {
     }
 
     private func advice(for all: [TrafficFacts.Failures], _ service: String) -> String {
-        let codes: Set<String> = Set(all.flatMap(\.codes))
+        let codes = Set<String>(all.flatMap(\.codes))
         func has(_ wanted: String...) -> Bool { !codes.isDisjoint(with: wanted) }
         return if has("proxy-not-allowed") {
             "Check --service-allow at the instance's node, or stop the client."

@@ -42,8 +42,11 @@ package final class GatewayCore: ObserverDelegate {
         _ parts: GatewayParts,
         logger: Logger
     ) {
-        (self.settings, self.parts, self.logger) = (settings, parts, logger)
-        let (feed, history) = (parts.feed, parts.history)
+        self.settings = settings
+        self.parts = parts
+        self.logger = logger
+        let feed = parts.feed
+        let history = parts.history
         roster = Roster(source, history: history, search: settings.search, timeouts: parts.timeouts)
         admission = AccessControl(
             AccessPolicy(settings, isUnix: settings.isUnix),

@@ -66,7 +66,7 @@ struct GatewayListener: Sendable {
         _ gateway: GatewaySettings,
         _ sites: PublicRoute?
     ) -> ServerSettings {
-        var settings: ServerSettings = ServerSettings(address: .passed(-1))
+        var settings = ServerSettings(address: .passed(-1))
         settings.threads = gateway.threads
         settings.longestReply = GatewaySettings.longestWait
         guard role == .visitors, let sites else {
@@ -74,7 +74,8 @@ struct GatewayListener: Sendable {
             gateway.limits.apply(to: &settings)
             return settings
         }
-        (settings.identity, settings.quota) = (sites.settings.identity, sites.quota)
+        settings.identity = sites.settings.identity
+        settings.quota = sites.quota
         settings.sendsProxyHeader = { sites.sendsProxyHeader($0) }
         sites.settings.limits.raised(to: gateway.limits).apply(to: &settings)
         // A refused visitor holds a descriptor too, until it has its 503.

@@ -25,7 +25,7 @@ package struct GatewayParts: Sendable {
     package var dns: DNSServer?
     /// Give it to `NodeSettings.metricsFactory` too.
     package var metrics = MetricsRegistry.forNode()
-    package var accessLog: AccessLog = AccessLog()
+    package var accessLog = AccessLog()
     package var hooks = GatewayHooks()
     /// See `NodeDelegate.formerMembers`.
     package var formerMembers: [(name: String, address: String)] = []

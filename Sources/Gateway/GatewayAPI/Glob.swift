@@ -61,7 +61,8 @@ package struct Glob: Equatable, Sendable {
         var reached = ends.words.indices.map { starts[$0] }
         for scalar in name.unicodeScalars {
             let fitting = behind[scalar] ?? Positions()
-            var (carry, any): (UInt64, UInt64) = (0, 0)
+            var carry: UInt64 = 0
+            var any: UInt64 = 0
             for word in reached.indices {
                 let before = reached[word]
                 let advanced = (before << 1 | carry) & (fitting[word] | behindQuestionMark[word])

@@ -36,9 +36,14 @@ package struct LinkBody: APIBody {
         connection: String,
         bulk: String
     ) {
-        (self.from, self.to, self.state) = (from, to, state)
+        self.from = from
+        self.to = to
+        self.state = state
         self.roundTripMilliseconds = roundTripMilliseconds
-        (self.smallPings, self.largePings, self.segments) = (smallPings, largePings, segments)
-        (self.connection, self.bulk) = (connection, bulk)
+        self.smallPings = smallPings
+        self.largePings = largePings
+        self.segments = segments
+        self.connection = connection
+        self.bulk = bulk
     }
 }

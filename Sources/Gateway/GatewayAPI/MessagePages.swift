@@ -131,7 +131,10 @@ private struct PageReader {
             throw Malformed()
         }
         var message = MessageBody(seq: seq, receivedAt: time, from: from, via: via, bytes: size)
-        (message.key, message.value, message.text, message.base64) = (key, value, text, base64)
+        message.key = key
+        message.value = value
+        message.text = text
+        message.base64 = base64
         message.topic = topic
         return (message, attempt.flatMap { Int(exactly: $0) })
     }

@@ -90,7 +90,8 @@ package struct GapBody: APIBody {
     /// A gap for user events that their sender or the cluster has forgotten before they arrived.
     package init(undeliveredFrom sender: String?) {
         self.init(reason: "forgotten")
-        (undelivered, from) = (true, sender)
+        undelivered = true
+        from = sender
     }
 }
 
@@ -121,7 +122,8 @@ package struct LeaseBody: Decodable, Equatable, Sendable {
         }
 
         init(_ message: MessageBody, attempt: Int) {
-            (self.message, self.attempt) = (message, attempt)
+            self.message = message
+            self.attempt = attempt
         }
 
         package init(from decoder: any Decoder) throws {

@@ -23,8 +23,11 @@ package struct OutboxBody: APIBody {
             expiresAt: String,
             reason: OutboxReason
         ) {
-            (self.name, self.messages, self.bytes) = (name, messages, bytes)
-            (self.ageSeconds, self.expiresAt) = (ageSeconds, expiresAt)
+            self.name = name
+            self.messages = messages
+            self.bytes = bytes
+            self.ageSeconds = ageSeconds
+            self.expiresAt = expiresAt
             self.reason = reason.rawValue
         }
     }
@@ -39,7 +42,9 @@ package struct OutboxBody: APIBody {
     package var followingBytes: Int?
 
     package init(messages: Int, bytes: Int, recipients: [Recipient]) {
-        (self.messages, self.bytes, self.recipients) = (messages, bytes, recipients)
+        self.messages = messages
+        self.bytes = bytes
+        self.recipients = recipients
     }
 }
 
@@ -69,6 +74,8 @@ package struct CancelledBody: APIBody {
     package var bytes: Int
 
     package init(node: String, messages: Int, bytes: Int) {
-        (self.node, self.messages, self.bytes) = (node, messages, bytes)
+        self.node = node
+        self.messages = messages
+        self.bytes = bytes
     }
 }

@@ -108,8 +108,11 @@ package struct OwnInstanceBody: APIBody {
 
     package init(service: String, instance: InstanceBody, target: String, source: String, open: Int)
     {
-        (self.service, self.instance) = (service, instance)
-        (self.target, self.source, self.open) = (target, source, open)
+        self.service = service
+        self.instance = instance
+        self.target = target
+        self.source = source
+        self.open = open
     }
 }
 

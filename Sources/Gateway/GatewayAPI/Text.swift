@@ -53,7 +53,8 @@ package enum Timestamp {
     /// Times before 1970 and after 9999 are shown as the nearest that can be.
     package static func rfc3339(unixMilliseconds: Int64) -> String {
         let time = min(max(0, unixMilliseconds), latest)
-        let (days, ofDay) = (time / 86_400_000, time % 86_400_000)
+        let days = time / 86_400_000
+        let ofDay = time % 86_400_000
         let date = CivilDate(daysSince1970: days)
         // Every received message gets such a text; interpolation takes nearly three times as long.
         return String(unsafeUninitializedCapacity: 24) { text in

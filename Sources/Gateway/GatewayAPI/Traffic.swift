@@ -16,8 +16,10 @@ package struct TrafficBody: APIBody {
         package var p99Ms: Double?
 
         package init(service: String, requests: Int, errors: Int, perSecond: Double) {
-            (self.service, self.requests) = (service, requests)
-            (self.errors, self.perSecond) = (errors, perSecond)
+            self.service = service
+            self.requests = requests
+            self.errors = errors
+            self.perSecond = perSecond
         }
     }
 
@@ -77,7 +79,9 @@ package struct TrafficBody: APIBody {
     package var failures: [Failure]?
 
     package init(services: [Row], instances: [Row], gateways: [String], notKnown: [String]) {
-        (self.services, self.instances) = (services, instances)
-        (self.gateways, self.notKnown) = (gateways, notKnown)
+        self.services = services
+        self.instances = instances
+        self.gateways = gateways
+        self.notKnown = notKnown
     }
 }

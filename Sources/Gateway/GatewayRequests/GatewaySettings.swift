@@ -62,7 +62,7 @@ package struct GatewaySettings: Sendable {
     /// Announce there that the node has lanes.
     package var hasLanes = false
     /// The node's label and use of its keys, for `ForeignViews`.
-    package var envelope: GossipEnvelope = GossipEnvelope()
+    package var envelope = GossipEnvelope()
     /// The version of the program, for `GET /self`.
     package var version: String
 

@@ -80,7 +80,8 @@ package struct Holder: Sendable {
 
     package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
         guard exchange.setMembers(members, at: now) else { return }
-        let (view, name) = (exchange.members, name)
+        let view = exchange.members
+        let name = name
         let dismissed = workers.dismiss { view.servers(of: $0).first != name }
         outputs += dismissed.map { .reply(.leased([]), to: $0) }
         workers.wakeAll()
@@ -153,7 +154,8 @@ package struct Holder: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> QueueReply? {
         guard !refusesAll else { return .later }
-        let (queue, requests) = (request.queue, exchange.requests)
+        let queue = request.queue
+        let requests = exchange.requests
         var outcomes: [JobRequests.Outcome] = []
         switch request.action {
         case .add(let jobs, let minCopies):

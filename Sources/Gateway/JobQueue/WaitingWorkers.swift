@@ -35,7 +35,7 @@ struct WaitingWorkers: Sendable {
     private var presentCount: Int = 0
     private var nextPruning: Instant = .origin
     private var woken: Set<String> = []
-    var progress: QueueProgress = QueueProgress()
+    var progress = QueueProgress()
     /// No line wakes earlier.
     private(set) var nextDeadline: Instant?
 

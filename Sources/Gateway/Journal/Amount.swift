@@ -5,7 +5,7 @@ package struct Amount: Equatable, Sendable {
     package var messages: Int
     package var bytes: Int
 
-    package static let zero: Amount = Amount(messages: 0, bytes: 0)
+    package static let zero = Amount(messages: 0, bytes: 0)
 
     package init(messages: Int, bytes: Int) { (self.messages, self.bytes) = (messages, bytes) }
 

@@ -12,9 +12,9 @@ package struct JournalLimits: Equatable, Sendable {
     package var fitsInboxToDisk: Bool = false
     package var inbox: Amount { Amount(messages: inboxMessages, bytes: inboxBytes) }
     /// What stays of the durable messages that are owed to no reader, and as much of the others.
-    package var recent: Amount = Amount(messages: 10_000, bytes: 64 << 20)
+    package var recent = Amount(messages: 10_000, bytes: 64 << 20)
     /// What stays of those durable messages while the disk is short of room.
-    package var lastPage: Amount = Amount(messages: 1_000, bytes: 2 << 20)
+    package var lastPage = Amount(messages: 1_000, bytes: 2 << 20)
     /// How long a full inbox waits for a reader that is away, before it deletes its messages.
     package var readerTimeout: Duration = .seconds(24 * 60 * 60)
     /// Whether `readerTimeout` deletes durable messages too, which only an operator may decide.
@@ -31,7 +31,7 @@ package struct JournalLimits: Equatable, Sendable {
     /// How often a message is leased to a consumer before it becomes a dead letter.
     package var deliveryAttempts = 5
     /// The room that dead letters have for themselves; beyond it they take that of the inbox.
-    package var deadLetters: Amount = Amount(messages: 10_000, bytes: 64 << 20)
+    package var deadLetters = Amount(messages: 10_000, bytes: 64 << 20)
 
     /// Streams of all peers whose position is stored; above it those silent longest are deleted.
     package var streams = 65_536

@@ -177,7 +177,7 @@ package struct JournalStatistics: Equatable, Sendable {
     /// The transient messages of the inbox.
     package var transient = InboxRoom()
     /// The part of `messages` that is owed to readers.
-    package var backlog: Backlog = Backlog()
+    package var backlog = Backlog()
     /// The sum of `ConsumerStatus.lost`, deleted consumers included.
     package var consumersLost: UInt64 = 0
     package var inboxMessages: Int { messages.messages + transient.messages }

@@ -217,7 +217,8 @@ struct QueuedOperation: Sendable {
         _ completion: @escaping @Sendable (Result<Answer, JournalError>) -> Void
     ) {
         bytes = operation.bytes
-        (isWriting, isAdding) = (operation.isWriting, operation.isAdding)
+        isWriting = operation.isWriting
+        isAdding = operation.isAdding
         self.time = time
         run = { transaction throws(StorageFailure) in
             let answer = try operation.body(&transaction)

@@ -28,7 +28,8 @@ package struct InstanceDigest: Sendable {
     /// Reads what `text` has written; `nil` for any other form.
     package init?(_ text: Substring, in service: ServiceName) {
         guard text.utf8.count == 16, let value = UInt64(text, radix: 16) else { return nil }
-        (self.service, self.value) = (Ownership(of: service.text), value)
+        self.service = Ownership(of: service.text)
+        self.value = value
     }
 
     package var text: String { value.hexadecimal(digits: 16) }

@@ -44,7 +44,8 @@ package struct AttemptHistory: Sendable {
     private var isSuspect: Bool = false
 
     package init(_ method: Method, target: String) {
-        (self.method, self.target) = (method, QuickTargets.Digest(target))
+        self.method = method
+        self.target = QuickTargets.Digest(target)
     }
 
     /// Notes a failure, and returns the instances for the next attempt; `nil` if there is none.
@@ -84,7 +85,7 @@ package struct QuickTargets: Sendable {
         fileprivate var slot: Int { Int(value % UInt64(QuickTargets.capacity)) }
 
         init(_ target: String) {
-            var hash: FNVHash = FNVHash()
+            var hash = FNVHash()
             hash.add(target.utf8)
             value = hash.value
         }

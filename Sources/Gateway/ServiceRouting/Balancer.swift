@@ -110,8 +110,9 @@ package struct Balancer: Sendable {
         guard let own = records[key], own.results.hasManyErrors, !own.isEjected(at: now) else {
             return
         }
-        var others: ResultCounts = ResultCounts()
-        var (ejected, serving): (Int, Int) = (0, 0)
+        var others = ResultCounts()
+        var ejected: Int = 0
+        var serving: Int = 0
         for (other, record) in records where other != key {
             if record.isEjected(at: now) {
                 ejected += 1

@@ -32,7 +32,9 @@ package struct Candidates: Sendable {
             weight: Int = ServiceOffer.standardWeight,
             since: Int64 = 0
         ) {
-            (self.key, self.weight, self.since) = (key, max(1, weight), since)
+            self.key = key
+            self.weight = max(1, weight)
+            self.since = since
         }
     }
 
@@ -45,7 +47,8 @@ package struct Candidates: Sendable {
 
     package init(_ instances: [Instance]) {
         all = instances.sorted { $0.weight > $1.weight }
-        var (start, total): (Int, Int) = (0, 0)
+        var start: Int = 0
+        var total: Int = 0
         for index in all.indices {
             total += all[index].weight
             guard index + 1 == all.count || all[index + 1].weight != all[index].weight else {
@@ -63,9 +66,8 @@ package struct Candidates: Sendable {
                 Instance(InstanceKey($0, $1.id), weight: $1.weight, since: $1.sinceUnixSeconds)
             }
         }
-        let (healthy, busy): ([Instance], [Instance]) = (
-            instances(.healthy), instances(.failing(.busy))
-        )
+        let healthy: [Instance] = instances(.healthy)
+        let busy: [Instance] = instances(.failing(.busy))
         self.init(healthy.isEmpty ? busy : healthy)
         stalled = Set((busy + instances(.failing(.timeout))).map(\.key))
     }
@@ -125,7 +127,8 @@ private struct Bid: Comparable {
         let fraction: Double = (Double(score) + 1) / 0x1p64
         let mantissa: Double = fraction.significand / 2
         let base: Double = (mantissa - 1) / (mantissa + 1)
-        var (sum, power): (Double, Double) = (0, base)
+        var sum: Double = 0
+        var power: Double = base
         for divisor in stride(from: 1.0, through: 15, by: 2) {
             sum += power / divisor
             power *= base * base

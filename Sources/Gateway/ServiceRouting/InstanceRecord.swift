@@ -22,7 +22,7 @@ struct InstanceRecord: Sendable {
     private static let leastGap: Int64 = 2_000_000
 
     var open: Int = 0
-    var results: ResultCounts = ResultCounts()
+    var results = ResultCounts()
     private(set) var lastUse: Instant = .origin
     private var since: Int64 = 0
     private var failures: Int = 0
@@ -43,7 +43,8 @@ struct InstanceRecord: Sendable {
         guard since != self.since else { return }
         let kept: Int = open
         self = InstanceRecord()
-        (self.since, open) = (since, kept)
+        self.since = since
+        open = kept
     }
 
     mutating func begin(since: Int64, at now: Instant) {
@@ -85,8 +86,10 @@ struct InstanceRecord: Sendable {
     }
 
     func isBusier(than other: InstanceRecord, at now: Instant) -> Bool {
-        let (own, others): (Int64, Int64) = (time(at: now), other.time(at: now))
-        let (less, more): (Int64, Int64) = (min(own, others), max(own, others))
+        let own: Int64 = time(at: now)
+        let others: Int64 = other.time(at: now)
+        let less: Int64 = min(own, others)
+        let more: Int64 = max(own, others)
         guard less > 0, more / less >= Self.leastFactor, more - less >= Self.leastGap else {
             return open > other.open
         }

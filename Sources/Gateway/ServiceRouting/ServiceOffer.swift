@@ -4,7 +4,7 @@
 package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let maximumBytes: Int = 63
     /// The service of `--upstream`, which is not announced; no text is read as this name.
-    package static let upstream: ServiceName = ServiceName(valid: "--upstream")
+    package static let upstream = ServiceName(valid: "--upstream")
 
     package let text: String
     /// The hash of `text`; each request looks its service up in several tables.
@@ -50,7 +50,7 @@ package struct InstanceID: Hashable, Comparable, Sendable, CustomStringConvertib
     package static let rule: String =
         "a letter or digit, and then up to 62 letters, digits, dots, hyphens and underscores"
     /// The instance of a setting that names none.
-    package static let standard: InstanceID = InstanceID(valid: "default")
+    package static let standard = InstanceID(valid: "default")
 
     package let text: String
 

@@ -94,7 +94,7 @@ package enum ServiceTag {
             else { return nil }
             endpoint = ServiceOffer.Endpoint(host: host, port: port)
         }
-        var offer: ServiceOffer = ServiceOffer(
+        var offer = ServiceOffer(
             name,
             scheme: schemes.first { $0.letter == text(0..<1) }?.scheme ?? .tcp,
             endpoint: endpoint,

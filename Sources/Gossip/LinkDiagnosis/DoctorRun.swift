@@ -99,7 +99,8 @@ package struct DoctorRun: Sendable {
         let unseen = complaints.filter {
             first[$0.key] == nil && $0.value.cause?.isHearsay == false
         }
-        let (isLiving, answered) = (Set(living), Set(first.keys.map(\.from)))
+        let isLiving = Set(living)
+        let answered = Set(first.keys.map(\.from))
         var round: Round = [:]
         for link in (Array(flawed) + unseen.keys).sorted().flatMap({ [$0, $0.reversed] })
         where answered.contains(link.from) && isLiving.contains(link.to) {
@@ -146,8 +147,9 @@ package struct DoctorRun: Sendable {
                 states[link] = state(cause, complaint: complaints[link])
             }
         }
-        let (tried, testers) = (Set(states.keys.map(\.to)), Set(trials.keys.map(\.from)))
-        let heard: Set<String> = Set(
+        let tried = Set(states.keys.map(\.to))
+        let testers = Set(trials.keys.map(\.from))
+        let heard = Set<String>(
             states.filter { $0.value.cause != .unreachable }.keys.map(\.to)
         )
         var longTerm: [Link: LinkState] = [:]

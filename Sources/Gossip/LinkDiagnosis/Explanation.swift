@@ -8,7 +8,8 @@ package struct LinkState: Equatable, Sendable {
     package var since: Int64?
 
     package init(_ cause: MemberCause?, since: Int64? = nil) {
-        (self.cause, self.since) = (cause, since)
+        self.cause = cause
+        self.since = since
     }
 
     package static let working = LinkState(nil)
@@ -104,7 +105,8 @@ package struct Explanation: Sendable {
                 faults += alike
                 continue
             }
-            let (links, since) = (alike.flatMap(\.links).sorted(), alike.compactMap(\.since).min())
+            let links = alike.flatMap(\.links).sorted()
+            let since = alike.compactMap(\.since).min()
             faults.append(
                 NetworkFault(
                     scope: .group(names.sorted()),
@@ -118,7 +120,8 @@ package struct Explanation: Sendable {
 
     /// Whether nearly all links of the member fail, and that is its own fault.
     private func isIsolated(_ member: String) -> Bool {
-        let (failing, working) = (graph.failing(member), graph.working(member))
+        let failing = graph.failing(member)
+        let working = graph.working(member)
         guard !failing.isEmpty, working.count * 4 <= failing.count else { return false }
         if isAccused(member) { return !isOneOfTwo(member) }
         // Only the member's own word is known. It is at fault if most others failed it alike.

@@ -72,7 +72,8 @@ struct LinkGraph: Sendable {
         var order: [String] = [start]
         var next = 0
         while next < order.count {
-            let (member, side) = (order[next], sides[order[next]] == true)
+            let member = order[next]
+            let side = sides[order[next]] == true
             next += 1
             for other in failing(member).union(working(member)).sorted() where sides[other] == nil {
                 sides[other] = failing(member).contains(other) ? !side : side

@@ -105,13 +105,16 @@ package struct LinkRecord: Equatable, Sendable {
     private mutating func answered(after roundTrip: Duration, at now: Instant) {
         self.roundTrip = roundTrip
         lastAnswer = now
-        (unansweredRun, silentSince, isInOutage) = (0, nil, false)
+        unansweredRun = 0
+        silentSince = nil
+        isInOutage = false
     }
 
     // MARK: Connections
 
     package mutating func connectionMade() {
-        (tcp, lastFailure) = (ConnectionFailures(), nil)
+        tcp = ConnectionFailures()
+        lastFailure = nil
     }
 
     /// Notes a connection that failed.

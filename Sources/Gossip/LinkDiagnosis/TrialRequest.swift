@@ -18,7 +18,8 @@ package struct TrialRequest: Equatable, Sendable {
     /// Returns `nil` for a name that is cut short or is not UTF-8, and for too many names.
     package init?(_ bytes: [UInt8]) {
         guard bytes.count >= 3 else { return nil }
-        var (names, rest) = ([String](), bytes[3...])
+        var names = [String]()
+        var rest = bytes[3...]
         while let length = rest.popFirst().map(Int.init) {
             guard length <= rest.count, names.count < DoctorRun.targetLimit,
                 let name = String(validating: rest.prefix(length), as: UTF8.self)
@@ -71,9 +72,12 @@ extension LinkTrial {
             return micro == Self.noTime ? nil : .microseconds(micro)
         }
         self.init()
-        (small, large, segments) = (tallies[0], tallies[1], tallies[2])
+        small = tallies[0]
+        large = tallies[1]
+        segments = tallies[2]
         (connection, bulk) = (result(numbers[6]), result(numbers[7]))
-        (isHeard, isStalled) = (numbers[8] & 1 != 0, numbers[8] & 2 != 0)
+        isHeard = numbers[8] & 1 != 0
+        isStalled = numbers[8] & 2 != 0
         connectsLate = numbers[8] & 4 != 0
         (roundTrip, connectionRoundTrip) = (time(at: 9), time(at: 12))
     }

@@ -101,7 +101,8 @@ extension Participant {
 
     /// Removes members that were dead or left for `gossipToTheDeadTime` (protocol §8.7).
     private mutating func reap(at now: Instant) {
-        let (retention, awaited) = (settings.gossipToTheDeadTime, awaited)
+        let retention = settings.gossipToTheDeadTime
+        let awaited = awaited
         let gone = table.remove { member in
             (member.state == .dead || member.state == .left)
                 && now - (awaited[member.name] ?? member.since) > retention

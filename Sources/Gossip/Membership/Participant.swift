@@ -45,15 +45,15 @@ package struct Participant: Sendable {
     var lastRepetition: (to: MemberName, at: Instant)?
     var relays = RelayTable()
     var ring: WatchRing
-    var crashChecks: CrashChecks = CrashChecks()
-    var awaited: AwaitedMembers = AwaitedMembers()
+    var crashChecks = CrashChecks()
+    var awaited = AwaitedMembers()
     var pings = PingTable()
     /// The application's own decisions; set before `start(at:)`.
     package var hooks = ParticipantHooks()
     /// How many members the application has refused, by reason.
     package internal(set) var refusedMembers = ReasonCounts()
     var lostMembers = LostMembers()
-    var strangers: Strangers = Strangers()
+    var strangers = Strangers()
     var nextReconnect: Instant?
     /// The pause after the next question to lost members.
     var reconnectPause: Duration
@@ -71,7 +71,7 @@ package struct Participant: Sendable {
     var record: ProbeRecord?
     /// The last pause of this process.
     var lastPause: (endedAt: Instant, length: Duration)?
-    var starvation: Starvation = Starvation()
+    var starvation = Starvation()
     /// The member that has failed the last probes of this starved node, and is probed again.
     var doubted: (name: MemberName, failures: Int)?
     var leaveFinished = false

@@ -14,7 +14,9 @@ package struct SharedProcessor: Sendable {
     package var change: Duration
 
     package init(turn: Duration, call: Duration, change: Duration) {
-        (self.turn, self.call, self.change) = (turn, call, change)
+        self.turn = turn
+        self.call = call
+        self.change = change
     }
 }
 

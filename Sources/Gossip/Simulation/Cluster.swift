@@ -29,7 +29,7 @@ package struct Cluster {
     var random: SplitMix64
     var events = EventSchedule<Event>()
     var slownesses = 0
-    var runQueue: RunQueue = RunQueue()
+    var runQueue = RunQueue()
 
     package init(_ settings: ClusterSettings, seed: UInt64) {
         self.settings = settings
@@ -74,7 +74,8 @@ package struct Cluster {
         membership.packetOverhead = framing.overhead
         if settings.speaksSerf { membership.leastRetransmitDigits = 3 }
         if settings.measuresLinks {
-            (membership.reportsEvidence, membership.reportsProbes) = (true, true)
+            membership.reportsEvidence = true
+            membership.reportsProbes = true
         }
         if settings.unprotected.contains(number) { membership.protectsNames = false }
         return Participant(

@@ -67,7 +67,9 @@ struct ModelledConnection {
 
     /// The dialer gives up after `limit`.
     init(from: Int, to: Int, limit: Duration) {
-        (self.from, self.to, self.limit) = (from, to, limit)
+        self.from = from
+        self.to = to
+        self.limit = limit
     }
 
     /// Returns whether the handshake has ended in time.
@@ -86,7 +88,8 @@ struct ModelledConnection {
                 return elapsed < limit
             }
             retransmissions += 1
-            (elapsed, pause) = (elapsed + pause, pause * 2)
+            elapsed = elapsed + pause
+            pause = pause * 2
         }
         return false
     }
@@ -114,7 +117,8 @@ struct ModelledConnection {
         isLast: Bool,
         _ network: inout VirtualNetwork
     ) -> Int {
-        var (lost, pause) = (0, Duration.milliseconds(isLast ? 200 : 20))
+        var lost = 0
+        var pause = Duration.milliseconds(isLast ? 200 : 20)
         while elapsed < limit {
             let size = min(bytes, Self.fullSegment)
             if let delay = network.fate(of: .segment, bytes: size, from: from, to: to).delay {
@@ -122,7 +126,8 @@ struct ModelledConnection {
                 break
             }
             lost += 1
-            (elapsed, pause) = (elapsed + pause, max(pause * 2, .milliseconds(200)))
+            elapsed = elapsed + pause
+            pause = max(pause * 2, .milliseconds(200))
         }
         return lost
     }

@@ -144,7 +144,8 @@ package struct MemberName: Sendable, CustomStringConvertible {
 extension MemberName: Hashable, Comparable {
     package static func == (a: Self, b: Self) -> Bool {
         // Compares eight bytes at once, because names are compared several times for each message.
-        var (a, b) = (a.text, b.text)
+        var a = a.text
+        var b = b.text
         return a.withUTF8 { a in
             b.withUTF8 { UnsafeRawBufferPointer(a).holdsTheSame(as: UnsafeRawBufferPointer($0)) }
         }

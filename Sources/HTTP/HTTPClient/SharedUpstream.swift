@@ -15,16 +15,16 @@ final class SharedUpstream: Sendable {
         var loops: [LoopRemote] = []
         /// The loops that wait for a connection, in the order in which they get one.
         var queue: [LoopRemote] = []
-        var statistics: UpstreamStatistics = UpstreamStatistics()
+        var statistics = UpstreamStatistics()
         var isStopped: Bool = false
     }
 
     let settings: UpstreamSettings
     let resolver: UpstreamResolver?
     /// The numbers that change with every request, without the lock.
-    let requests: Atomic<Int> = Atomic(0)
-    let completed: Atomic<Int> = Atomic(0)
-    let idle: Atomic<Int> = Atomic(0)
+    let requests = Atomic<Int>(0)
+    let completed = Atomic<Int>(0)
+    let idle = Atomic<Int>(0)
     private let state: Mutex<State>
 
     init(_ settings: UpstreamSettings, resolver: UpstreamResolver?) {

@@ -15,7 +15,7 @@ package final class UpstreamClient: Sendable {
     /// Runs on that thread, and must not block.
     package typealias Listener = @Sendable ([UpstreamEvent]) -> Void
 
-    private static let lastRequest: Atomic<UInt64> = Atomic(0)
+    private static let lastRequest = Atomic<UInt64>(0)
 
     package let thread: UpstreamThread
     private let shared: SharedUpstream

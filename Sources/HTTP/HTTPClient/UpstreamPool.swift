@@ -26,7 +26,7 @@ final class UpstreamPool {
         }
     }
     private var countedWaiting: Int = 0
-    private var crowd: CrowdMemory = CrowdMemory()
+    private var crowd = CrowdMemory()
     private var waitingTimer: TimerID?
     /// Whether the upstream's unix socket has no room for a connection, and is tried again soon.
     private var isBacklogFull: Bool = false
@@ -124,7 +124,8 @@ final class UpstreamPool {
 
     /// Connects to the next address, or fails the request; returns `false` if it has to wait.
     private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) -> Bool {
-        let (addresses, isCheck) = (shared.addresses, exchange.purpose != .relay)
+        let addresses = shared.addresses
+        let isCheck = exchange.purpose != .relay
         guard !addresses.isEmpty else {
             lookUp()
             return false

@@ -14,7 +14,7 @@ package final class UpstreamThread: Sendable {
         var resolver: UpstreamResolver?
     }
 
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     package init() {}
 
@@ -24,7 +24,8 @@ package final class UpstreamThread: Sendable {
     package func share(_ remote: LoopRemote) {
         state.withLock { state in
             guard state.remote == nil else { return }
-            (state.remote, state.ownsLoop) = (remote, false)
+            state.remote = remote
+            state.ownsLoop = false
         }
     }
 

@@ -43,7 +43,8 @@ package final class HostCertificates: Sendable {
     ///
     /// A client that names no known host gets the first, because a balancer's check names none.
     func offered(for host: String, at now: Int64) -> [ServerIdentity] {
-        let (exact, wide) = (byName[host] ?? [], wildcards(host))
+        let exact = byName[host] ?? []
+        let wide = wildcards(host)
         let choices: [[ServerIdentity]] = [
             exact.filter { now < $0.expiry }, wide.filter { now < $0.expiry }, exact, wide,
         ]

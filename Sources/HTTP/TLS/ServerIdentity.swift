@@ -43,7 +43,9 @@ package final class ServerIdentity: Sendable {
                 return authorities.withText { copenssl_server(certificate, key, $0) }
             }
         }
-        (context, certificates, path) = (loaded.context, nil, files.certificate.path)
+        context = loaded.context
+        certificates = nil
+        path = files.certificate.path
         let periods: [Validity] = Self.periods(of: loaded.context)
         expiry = periods.map(\.until).min() ?? 0
         renewal = periods.map(\.renewal).min() ?? 0
@@ -63,10 +65,14 @@ package final class ServerIdentity: Sendable {
     /// Shows each client the certificate of the host that it asks for.
     package init(choosingAmong certificates: HostCertificates) throws(CertificateError) {
         if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
-        (context, self.certificates) = (certificates.makeContext(), certificates)
+        context = certificates.makeContext()
+        self.certificates = certificates
         let first: ServerIdentity? = certificates.all.min { $0.renewal < $1.renewal }
-        (expiry, renewal) = (certificates.all.map(\.expiry).min() ?? .max, first?.renewal ?? .max)
-        (authorities, asksForCertificates, path) = ([], false, "")
+        expiry = certificates.all.map(\.expiry).min() ?? .max
+        renewal = first?.renewal ?? .max
+        authorities = []
+        asksForCertificates = false
+        path = ""
         validity = Validity(from: 0, until: expiry)
         hosts = []
         guard context.pointer != nil else { throw .noLibrary("there is no memory") }
@@ -78,7 +84,7 @@ package final class ServerIdentity: Sendable {
     ///
     /// A ticket counts only if its client's certificate is valid at `now`, in seconds since 1970.
     package func accept(on socket: Int32, at now: Int64) throws(Errno) -> TLSStream {
-        let stream: TLSStream = try TLSStream(copenssl_accept(context, socket, now))
+        let stream = try TLSStream(copenssl_accept(context, socket, now))
         stream.certificates = certificates
         return stream
     }
@@ -94,7 +100,8 @@ package final class ServerIdentity: Sendable {
     private static func periods(of context: copenssl_context) -> [Validity] {
         guard context.pointer != nil else { return [] }
         var periods: [Validity] = []
-        var (from, until): (Int64, Int64) = (0, 0)
+        var from: Int64 = 0
+        var until: Int64 = 0
         while copenssl_validity(context, Int32(periods.count), &from, &until) == 1 {
             periods.append(Validity(from: from, until: until))
         }

@@ -7,7 +7,7 @@ import Simulation
 
 /// `pingsim catalogue`: how fast the records of instances spread, and what that costs.
 struct CatalogueCommand: ParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         commandName: "catalogue",
         abstract: "Change instances, and measure how long it takes until the members know.",
         discussion: "Fails if a record does not reach all nodes, or if a node calls at rest."
@@ -44,7 +44,7 @@ struct CatalogueCommand: ParsableCommand {
         let callsAtRest: UInt64 = scenario.rest()
         let join: Duration? = scenario.join()
         func text(_ times: [Duration]) -> String {
-            let quantiles: Quantiles = Quantiles(times)
+            let quantiles = Quantiles(times)
             return "median \(Figure.text(quantiles.median, decimals: 2)) s, "
                 + "worst \(Figure.text(quantiles.worst, decimals: 2)) s"
         }
@@ -83,7 +83,7 @@ struct CatalogueScenario {
     private let owners: [Int]
 
     init(_ nodes: Int, instances: Int, earlier: Int = 0, seed: UInt64) {
-        var random: SplitMix64 = SplitMix64(seed: ~seed)
+        var random = SplitMix64(seed: ~seed)
         let offers: [ServiceOffer] = (0..<instances).compactMap { number in
             guard let name = ServiceName("service-\(number)") else { return nil }
             let endpoint: ServiceOffer.Endpoint = .init(port: UInt16(3_000 + number))
@@ -95,7 +95,8 @@ struct CatalogueScenario {
             ServiceRecord(offers, version: RecordVersion(chance: random.next()).next)
         }
         let numbers: [Int] = Array(0..<nodes).shuffled(using: &random)
-        (owners, self.random) = (Array(numbers.dropFirst(earlier)), random)
+        owners = Array(numbers.dropFirst(earlier))
+        self.random = random
         network = RecordNetwork(records, seed: seed)
         cluster = Cluster(.atRest(nodes: nodes), seed: seed)
         network.earlier = Set(numbers.prefix(earlier))
@@ -113,7 +114,8 @@ struct CatalogueScenario {
         let version: RecordVersion = network.records[owner].version.next
         let tag: String? = ServiceSummary(of: offers, version: version)?
             .value(within: Self.room, hasLanes: true)
-        let (start, known): (Instant, Int) = (cluster.now, cluster.changes.count)
+        let start: Instant = cluster.now
+        let known: Int = cluster.changes.count
         network.publish(ServiceRecord(offers, version: version), at: owner)
         cluster.updateMetadata(owner, to: Array((tag ?? "").utf8))
         cluster.run(to: start + .seconds(3) + random.part(of: .seconds(1)))
@@ -144,7 +146,8 @@ struct CatalogueScenario {
 
     /// The time in which a node that joins gets all records; `nil` if a minute is not enough.
     mutating func join() -> Duration? {
-        let (node, start): (Int, Instant) = (owners[0], network.now)
+        let node: Int = owners[0]
+        let start: Instant = network.now
         network.rejoin(node)
         network.run(to: start + .seconds(60))
         let times: [Instant] = owners.dropFirst().compactMap { network.arrivals[$0]?[node] }

@@ -82,7 +82,8 @@ struct FalseDeathsCommand: AsyncParsableCommand {
         print("| false deaths | with crash detection | with probes alone ", terminator: "")
         print("| difference, and what chance explains | by a refused port |")
         print("|---|---:|---:|---:|---:|")
-        let (drawn, drawnWithout) = (await draw(true), await draw(false))
+        let drawn = await draw(true)
+        let drawnWithout = await draw(false)
         let sum = drawn.reduce(FalseDeaths(), +)
         printRow(
             "\(Figure.grouped(Int(seeds))) seeds",
@@ -90,7 +91,8 @@ struct FalseDeathsCommand: AsyncParsableCommand {
             without: drawnWithout.map(\.members),
             wrongCrashes: sum.wrongCrashes
         )
-        let (slow, slowWithout) = (await slowMembers(true), await slowMembers(false))
+        let slow = await slowMembers(true)
+        let slowWithout = await slowMembers(false)
         let wrongWhenSlow = slow.reduce(0) { $0 + $1.wrongCrashes }
         printRow(
             "slow members",

@@ -61,7 +61,8 @@ struct DoctorScoreCommand: AsyncParsableCommand {
                 score.blamesHealthy ? "blames" : ""
             )
         }
-        let (judged, unjudged) = (scores.filter(\.isJudged), scores.filter { !$0.isJudged })
+        let judged = scores.filter(\.isJudged)
+        let unjudged = scores.filter { !$0.isJudged }
         print("\(scores.count) clusters")
         print("\(judged.count(where: \.isRight)) of \(judged.count) right")
         print("\(unjudged.count(where: \.isRight)) of \(unjudged.count) named with an absent fault")
@@ -122,7 +123,8 @@ struct DoctorScoreCommand: AsyncParsableCommand {
                 throw ValidationError("not an answer: \(line)")
             }
             var answer = DoctorDraw.Answer()
-            (answer.isWell, answer.known) = (words[1] == "well", numbers(words[2]))
+            answer.isWell = words[1] == "well"
+            answer.known = numbers(words[2])
             answer.findings = words.dropFirst(3).map { word in
                 (String(word.prefix { $0 != ":" }), numbers(word.drop { $0 != ":" }.dropFirst()))
             }

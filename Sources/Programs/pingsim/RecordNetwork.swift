@@ -45,13 +45,14 @@ struct RecordNetwork {
     private var nodes: [RecordExchange]
     private var open: [UInt64: (node: Int, fetch: RecordExchange.Fetch)] = [:]
     private var wakes: [Int: Instant] = [:]
-    private var events: Heap<Event> = Heap()
+    private var events = Heap<Event>()
     private var scheduled: Int = 0
     private var random: SplitMix64
 
     /// Makes a node for each record; all nodes have all records.
     init(_ records: [ServiceRecord], seed: UInt64) {
-        (self.records, random) = (records, SplitMix64(seed: seed))
+        self.records = records
+        random = SplitMix64(seed: seed)
         names = records.indices.map { "node\($0)" }
         numbers = Dictionary(uniqueKeysWithValues: zip(names, records.indices))
         nodes = names.map { RecordExchange(name: $0) }

@@ -57,7 +57,8 @@ package final class DatagramSocket {
     /// not say.
     package var overruns: UInt32 {
         // Linux's SO_MEMINFO and SK_MEMINFO_DROPS, which Glibc does not have.
-        let (option, drops) = (Int32(55), 8)
+        let option = Int32(55)
+        let drops = 8
         var figures = [UInt32](repeating: 0, count: drops + 1)
         var length = socklen_t(figures.count * MemoryLayout<UInt32>.size)
         let result = getsockopt(number, SOL_SOCKET, option, &figures, &length)

@@ -32,8 +32,8 @@ package final class EventLoop {
     private var endOfTurn: [TurnAction] = []
     /// The storage of the last `endOfTurn`, so that no turn allocates one.
     private var spareEndOfTurn: [TurnAction] = []
-    var addresses: AddressTable = AddressTable()
-    let wakes: LateWakes = LateWakes()
+    var addresses = AddressTable()
+    let wakes = LateWakes()
     private var isStopped = false
 
     private struct Registration {

@@ -80,16 +80,19 @@ package struct DefaultRoute: Equatable, Sendable {
     private static func route(to destination: SocketAddress) -> DefaultRoute? {
         switch destination {
         case .ipv4(let address, _):
-            var (wanted, source) = (address.bigEndian, UInt32(0))
+            var wanted = address.bigEndian
+            var source = UInt32(0)
             let interface = clinux_route(AF_INET, &wanted, &source)
             guard interface != 0 else { return nil }
             let own = SocketAddress.ipv4(address: UInt32(bigEndian: source), port: 0)
             return DefaultRoute(interface: interface, source: own)
         case .ipv6(let high, let low, _, _):
-            var (wanted, source) = ((high.bigEndian, low.bigEndian), (UInt64(0), UInt64(0)))
+            var wanted = (high.bigEndian, low.bigEndian)
+            var source = (UInt64(0), UInt64(0))
             let interface = clinux_route(AF_INET6, &wanted, &source)
             guard interface != 0 else { return nil }
-            let (ownHigh, ownLow) = (UInt64(bigEndian: source.0), UInt64(bigEndian: source.1))
+            let ownHigh = UInt64(bigEndian: source.0)
+            let ownLow = UInt64(bigEndian: source.1)
             let own = SocketAddress.ipv6(high: ownHigh, low: ownLow, port: 0, scope: 0)
             return DefaultRoute(interface: interface, source: own)
         case .unix:

@@ -5,7 +5,7 @@ import Synchronization
 /// A thread for work that may block, which starts with its first use and ends with this value.
 package struct LazyThread: ~Copyable, Sendable {
     private let name: String
-    private let remote: Mutex<LoopRemote?> = Mutex(nil)
+    private let remote = Mutex<LoopRemote?>(nil)
 
     package init(name: String) { self.name = name }
 

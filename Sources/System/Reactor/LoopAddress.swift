@@ -30,7 +30,7 @@ package struct LoopAddress: Sendable {
 
 /// The objects of one loop that have an address.
 struct AddressTable {
-    private var slots: Slots<(serial: UInt64, object: AnyObject)> = Slots()
+    private var slots = Slots<(serial: UInt64, object: AnyObject)>()
     private var lastSerial: UInt64 = 0
 
     subscript(address: LoopAddress) -> AnyObject? {

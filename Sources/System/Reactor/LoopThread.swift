@@ -11,8 +11,8 @@ package final class LoopThread: Sendable {
     package let remote: LoopRemote
     private let name: String
     /// Taken by the new thread, because a `Poller` cannot be copied.
-    private let poller: Mutex<Poller?>
-    private let body: Mutex<Body?> = Mutex(nil)
+    private let poller = Mutex<Poller?>
+    private let body: Mutex<Body?>(nil)
 
     /// `ps -L` shows the first 15 bytes of `name`.
     package init(name: String) throws(Errno) {
@@ -23,7 +23,7 @@ package final class LoopThread: Sendable {
 
     /// Makes a thread and starts it.
     package static func start(name: String, _ body: @escaping Body) throws(Errno) -> LoopRemote {
-        let thread: LoopThread = try LoopThread(name: name)
+        let thread = try LoopThread(name: name)
         try thread.start(body)
         return thread.remote
     }

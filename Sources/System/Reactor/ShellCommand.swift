@@ -27,13 +27,15 @@ package enum ShellCommand {
         var all: [String: String] = variables
         all["PATH"] = getenv("PATH").map { String(cString: $0) }
         var environment: [UnsafeMutablePointer<CChar>?] = all.map { strdup("\($0)=\($1)") } + [nil]
-        var (child, pipe): (pid_t, Int32) = (0, -1)
+        var child: pid_t = 0
+        var pipe: Int32 = -1
         let code: Int32 = clinux_spawn_shell(command, &environment, &child, &pipe)
         for text in environment { free(text) }
         guard code == 0 else { return .notStarted(Errno(code: code)) }
         defer { close(pipe) }
         let end: ContinuousClock.Instant = .now + timeout
-        var (output, piece): ([UInt8], [UInt8]) = ([], Array(repeating: 0, count: 64 << 10))
+        var output: [UInt8] = []
+        var piece: [UInt8] = Array(repeating: 0, count: 64 << 10)
         var exitCode: Int32 = -1
         while exitCode < 0, .now < end, !Task.isCancelled {
             try? await Task.sleep(for: pause)

@@ -143,7 +143,8 @@ extension SocketAddress: CustomStringConvertible {
         case .ipv4(let address, _):
             // Interpolation would cost ten times as much, and each proxied request has this text.
             return String(unsafeUninitializedCapacity: 15) { text in
-                var (count, shift) = (0, UInt32(32))
+                var count = 0
+                var shift = UInt32(32)
                 func append(_ byte: UInt8) {
                     text[count] = byte
                     count += 1

@@ -89,7 +89,7 @@ package struct StreamSocket: ~Copyable, Sendable {
     ///
     /// A peer that has only ended its sending does not get the byte with its ordinary reads.
     package borrowing func probe() {
-        var byte: UInt8 = UInt8(ascii: "\n")
+        var byte = UInt8(ascii: "\n")
         _ = send(descriptor.number, &byte, 1, Int32(MSG_OOB) | Int32(MSG_NOSIGNAL))
     }
 
@@ -165,7 +165,7 @@ package struct StreamSocket: ~Copyable, Sendable {
     package borrowing func write(_ bytes: [UInt8], from offset: Int, isFollowed: Bool = false)
         throws(Errno) -> TransferResult
     {
-        let flags: Int32 = Int32(MSG_NOSIGNAL) | (isFollowed ? Int32(MSG_MORE) : 0)
+        let flags = Int32(MSG_NOSIGNAL) | (isFollowed ? Int32(MSG_MORE) : 0)
         let number = descriptor.number
         return try transferCall {
             bytes.withUnsafeBytes { whole in
@@ -206,7 +206,8 @@ package struct StreamSocket: ~Copyable, Sendable {
 
     /// The segments that TCP has lost so far, and its shortest round trip; `nil` if not known.
     package var quality: (lostSegments: Int, roundTrip: Duration?)? {
-        var (lost, microseconds): (UInt32, UInt32) = (0, 0)
+        var lost: UInt32 = 0
+        var microseconds: UInt32 = 0
         guard clinux_tcp_quality(descriptor.number, &lost, &microseconds) == 0 else { return nil }
         return (Int(lost), microseconds == .max ? nil : .microseconds(microseconds))
     }

@@ -13,7 +13,8 @@ package enum TypedDuration {
     /// a millisecond.
     package static func read(_ text: String) -> Duration? {
         var rest = Array(text.utf8)[...]
-        var (total, lastUnit) = (Int64(0), Int64.max)
+        var total = Int64(0)
+        var lastUnit = Int64.max
         repeat {
             guard let number = DecimalNumber(takenFrom: &rest) else { return nil }
             let letters = rest.prefix { !DecimalNumber.isDigit($0) }
@@ -21,7 +22,8 @@ package enum TypedDuration {
             guard let unit = units[String(decoding: letters, as: UTF8.self)], unit < lastUnit,
                 let part = number.times(unit), part <= .max - total
             else { return nil }
-            (total, lastUnit) = (total + part, unit)
+            total = total + part
+            lastUnit = unit
         } while !rest.isEmpty
         return .milliseconds(total)
     }

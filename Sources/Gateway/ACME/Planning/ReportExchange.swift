@@ -9,7 +9,7 @@ package struct HostEntry: Codable, Equatable, Sendable {
     package var isWanted: Bool = true
     /// `nil` without a certificate of the present authority.
     package var certificate: CertificateSummary?
-    package var history: OrderHistory = OrderHistory()
+    package var history = OrderHistory()
     /// When the gateway claimed the right to order; `nil` unless it is at work.
     package var orderingSince: Int64?
     package var challenge: Challenge?

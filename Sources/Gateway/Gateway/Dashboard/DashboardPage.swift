@@ -77,7 +77,8 @@ struct DashboardPage: Sendable {
 
     /// The hash of the content of each such element without attributes.
     private static func sources(of element: String, in body: [UInt8]) -> String {
-        let (opening, closing) = (Array("<\(element)>".utf8), Array("</\(element)>".utf8))
+        let opening = Array("<\(element)>".utf8)
+        let closing = Array("</\(element)>".utf8)
         var sources: [String] = []
         var rest = body[...]
         while let start = rest.firstRange(of: opening) {

@@ -23,7 +23,7 @@ final class NodeFeatures: Sendable {
     let streams: StreamLimit
     let monitor: RequestMonitor
     private let trafficRoute: TrafficRoute
-    private let reloads: ReloadResult = ReloadResult()
+    private let reloads = ReloadResult()
     let relay: RequestRelay
     let sites: PublicRoute
     let certificates: CertificateDriver
@@ -59,9 +59,13 @@ final class NodeFeatures: Sendable {
         _ server: ServerReference,
         logger: Logger
     ) {
-        (self.settings, self.access, self.parts) = (settings, access, parts)
-        (self.admission, self.server) = (admission, server)
-        let (feed, journal) = (parts.feed, parts.hooks.journal)
+        self.settings = settings
+        self.access = access
+        self.parts = parts
+        self.admission = admission
+        self.server = server
+        let feed = parts.feed
+        let journal = parts.hooks.journal
         proxyAdmission = AccessControl(AccessPolicy(forApplicationsOf: settings))
         proxy = parts.proxy
         if let loop = access.node.loops.first { proxy?.run(on: loop) }
@@ -153,7 +157,8 @@ final class NodeFeatures: Sendable {
     }
 
     func add(to routes: inout Router) {
-        let (feed, hooks) = (parts.feed, parts.hooks)
+        let feed = parts.feed
+        let hooks = parts.hooks
         forgetting.add(to: &routes)
         eventsAndQueries.add(to: &routes, keys: idempotency)
         SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)

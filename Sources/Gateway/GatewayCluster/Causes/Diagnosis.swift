@@ -108,7 +108,9 @@ extension MemberCause {
         _ place: Diagnosis.Place,
         _ observations: [MemberObservation]
     ) -> String {
-        let (member, host, port) = (place.member, place.host, place.port)
+        let member = place.member
+        let host = place.host
+        let port = place.port
         switch self {
         case .processEnded:
             return "If \(member) does not run on \(host), read the end of its log and start it; if "

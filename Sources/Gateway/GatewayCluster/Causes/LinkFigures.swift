@@ -21,9 +21,12 @@ package struct LinkFigures: Sendable {
     package init() {}
 
     package init(_ record: LinkRecord, since: Instant?, probeTimeout: Duration, at now: Instant) {
-        (pings, areProbes) = (record.tally, true)
-        (roundTrip, self.probeTimeout) = (record.roundTrip, probeTimeout)
-        (restarts, outages) = (record.restarts.count(at: now), record.interruptions(at: now))
+        pings = record.tally
+        areProbes = true
+        roundTrip = record.roundTrip
+        self.probeTimeout = probeTimeout
+        restarts = record.restarts.count(at: now)
+        outages = record.interruptions(at: now)
         age = since.map { now - $0 }
     }
 

@@ -96,7 +96,8 @@ package struct DistancesRoute: Sendable {
 
     private func roundTrip(of pair: MemberPair) async throws(Problem) -> RoundTripBody {
         guard !access.node.speaksSerf else {
-            let (table, now) = (try await coordinates, WallClock.microseconds / 1_000)
+            let table = try await coordinates
+            let now = WallClock.microseconds / 1_000
             let names = [pair.from, pair.to]
             let distance = table.roundTrip(from: MemberName(pair.from), to: MemberName(pair.to))
             guard let distance else {
@@ -166,7 +167,8 @@ private struct MemberPair: Sendable {
                 reason: "from and to are the same member; use two different ones."
             )
         }
-        (self.from, self.to) = (from, to)
+        self.from = from
+        self.to = to
         other = from == snapshot.localName ? to : to == snapshot.localName ? from : nil
     }
 }

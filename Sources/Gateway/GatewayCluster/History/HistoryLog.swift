@@ -54,13 +54,19 @@ package final class HistoryEntry: Sendable, Sized {
     }
 
     init(number: UInt64, at: Int64, type: HistoryType, member: String, json: [UInt8]) {
-        (self.number, self.at, self.type, self.member) = (number, at, type, member)
+        self.number = number
+        self.at = at
+        self.type = type
+        self.member = member
         content = .json(json)
     }
 
     /// Makes an entry for a member that has joined, left or contradicted a suspicion.
     init(number: UInt64, at: Int64, type: HistoryType, member: Member) {
-        (self.number, self.at, self.type, self.member) = (number, at, type, member.name)
+        self.number = number
+        self.at = at
+        self.type = type
+        self.member = member.name
         content = .plain(address: member.address, incarnation: member.incarnation)
     }
 
@@ -157,8 +163,12 @@ struct HistoryChange {
         after observations: [MemberObservation],
         cause: MemberCause? = nil
     ) {
-        (self.event, self.type, self.at, self.observations) = (event, type, at, observations)
-        let (name, address) = (event.member.name, event.member.address)
+        self.event = event
+        self.type = type
+        self.at = at
+        self.observations = observations
+        let name = event.member.name
+        let address = event.member.address
         diagnosis =
             switch type {
             case .memberSuspect, .memberDead:

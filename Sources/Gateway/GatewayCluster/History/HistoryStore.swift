@@ -108,7 +108,8 @@ final class HistoryStore: Sendable {
         journal.perform(operation) { [self] result in
             guard case .success = result else { return completion(false) }
             self.stored.withLock { stored in
-                (stored.former, stored.living) = (former, living)
+                stored.former = former
+                stored.living = living
                 stored.last = max(stored.last, content.log.last?.number ?? 0)
             }
             completion(true)

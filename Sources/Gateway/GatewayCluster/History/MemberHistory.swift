@@ -73,7 +73,8 @@ package final class MemberHistory: Sendable {
         store: HistoryStore?,
         _ clock: @escaping @Sendable () -> ClockReading
     ) {
-        (self.clock, self.store) = (clock, store)
+        self.clock = clock
+        self.store = store
         // Microseconds since 1970, as in the log of events: higher than those of an earlier run.
         let log = HistoryLog(past.entries, above: UInt64(max(1, clock().wall)) * 1_000)
         isEmpty = Atomic(past.former.entries.isEmpty)
@@ -89,7 +90,8 @@ package final class MemberHistory: Sendable {
     /// Serf cluster after the same times.
     package func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
         let retention = state.withLock { state in
-            (state.node, state.whenChanged) = (node, whenChanged)
+            state.node = node
+            state.whenChanged = whenChanged
             return state.former.retention
         }
         keep(retention)
@@ -120,8 +122,9 @@ package final class MemberHistory: Sendable {
         of name: String,
         _ body: (_ number: UInt64, _ at: String) -> HistoryEntryBody
     ) {
-        let (number, at): (UInt64, Int64) = (state.withLock { $0.log.next }, now)
-        var json: JSONWriter = JSONWriter(capacity: 512)
+        let number: UInt64 = state.withLock { $0.log.next }
+        let at: Int64 = now
+        var json = JSONWriter(capacity: 512)
         body(number, Timestamp.rfc3339(unixMilliseconds: at)).write(to: &json)
         let entry: HistoryEntry = .init(
             number: number,

@@ -84,7 +84,9 @@ extension ClusterKeysBody.Member {
         self.init(name: name, status: ClusterKeysBody.Status.done)
         switch answer {
         case .done(let ring, let isSaved, let remark):
-            (keys, saved, reason) = (ring, isSaved, remark)
+            keys = ring
+            saved = isSaved
+            reason = remark
         case .failed(let sentence): (status, reason) = (ClusterKeysBody.Status.failed, sentence)
         case .silent:
             status = ClusterKeysBody.Status.silent
@@ -158,7 +160,8 @@ extension KeyAnswer {
             self = .tooOld
             return
         }
-        let (decoder, json) = (JSONDecoder(), Data(answer.body))
+        let decoder = JSONDecoder()
+        let json = Data(answer.body)
         if answer.status == .ok, let body = try? decoder.decode(KeysBody.self, from: json) {
             self = .done(ring: body.keys, isSaved: body.saved)
         } else if let problem = try? decoder.decode(ProblemBody.self, from: json) {

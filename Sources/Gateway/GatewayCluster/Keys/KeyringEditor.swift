@@ -142,7 +142,7 @@ extension [KeysBody.Key] {
 
 /// Runs tasks on one thread of its own: writing keys to a disk must not block other tasks.
 final class KeyringExecutor: TaskExecutor {
-    private let writer: LazyThread = LazyThread(name: "keys")
+    private let writer = LazyThread(name: "keys")
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)

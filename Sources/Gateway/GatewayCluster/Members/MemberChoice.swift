@@ -228,7 +228,8 @@ extension MemberChoice {
             return nil
         }
         guard texts.count >= 2, texts.count.isMultiple(of: 2) else { return nil }
-        (key, service) = (texts[0], texts[1].isEmpty ? nil : texts[1])
+        key = texts[0]
+        service = texts[1].isEmpty ? nil : texts[1]
         for index in stride(from: 2, to: texts.count, by: 2) {
             require(tag: texts[index], texts[index + 1])
         }

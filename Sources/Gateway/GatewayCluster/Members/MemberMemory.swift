@@ -67,7 +67,8 @@ package final class MemberMemory: Sendable {
             return state.changes
         }
         guard !changes.isEmpty else { return }
-        var (seen, left): ([KnownMember], [String]) = ([], [])
+        var seen: [KnownMember] = []
+        var left: [String] = []
         for (name, address) in changes {
             if let address {
                 seen.append(KnownMember(name: name, address: address))

@@ -9,7 +9,7 @@ import TextForms
 package struct MemberRule: Equatable, Sendable {
     package static let tagPrefix: String = "tag:"
 
-    private var names: Glob = Glob()
+    private var names = Glob()
     private var tags: [MemberFilter] = []
 
     /// Matches no member.

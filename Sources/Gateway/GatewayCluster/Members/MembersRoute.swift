@@ -216,7 +216,8 @@ package struct MemberWriter {
         including filter: MemberFilter = .all,
         of service: ServiceMembers? = nil
     ) -> [UInt8] {
-        let (snapshot, causes) = (roster.snapshot, roster.causes)
+        let snapshot = roster.snapshot
+        let causes = roster.causes
         var json = JSONWriter(capacity: 256 + 384 * snapshot.members.count)
         json.openObject()
         json.member("self", snapshot.localName)

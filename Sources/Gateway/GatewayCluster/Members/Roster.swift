@@ -34,7 +34,7 @@ package final class Roster: Sendable {
 
     /// Woken for each new version.
     package let topic = Topic()
-    package let records: RecordStore = RecordStore()
+    package let records = RecordStore()
     private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch

@@ -105,7 +105,7 @@ package final class SharedReports: Sendable {
 
     private let source: @Sendable (@escaping Completion) -> Void
     /// The requests for the next report; `nil` while none is being made.
-    private let waiting: Mutex<[Completion]?> = Mutex(nil)
+    private let waiting = Mutex<[Completion]?>(nil)
 
     init(_ source: @escaping @Sendable (@escaping Completion) -> Void) { self.source = source }
 

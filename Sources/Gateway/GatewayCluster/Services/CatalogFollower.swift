@@ -28,8 +28,10 @@ package struct CatalogFollower: Sendable {
         whenChanged: @escaping @Sendable (MemberServices) -> Void,
         whenStored: @escaping @Sendable () -> Void
     ) {
-        (self.whenChanged, self.whenStored) = (whenChanged, whenStored)
-        (self.roster, self.driver) = (roster, driver)
+        self.whenChanged = whenChanged
+        self.whenStored = whenStored
+        self.roster = roster
+        self.driver = driver
     }
 
     /// Follows the roster for as long as it exists.
@@ -50,7 +52,8 @@ package struct CatalogFollower: Sendable {
         let catalog: ServiceCatalog = roster.servicesSoFar
         driver?.follow(catalog.members.changes(since: former), in: catalog)
         if count != changeCount { whenStored() }
-        (former, changeCount) = (catalog.members, count)
+        former = catalog.members
+        changeCount = count
 
         let changes: [RecordStore.Change] = roster.records.takeChanges()
         var records: RecordStore.Contents = roster.records.contents

@@ -17,7 +17,8 @@ package final class MemberServices: Sendable {
     private let own: [ServiceOffer]?
 
     init(_ member: Member, isLocal: Bool, _ records: RecordStore.Contents) {
-        (self.member, self.isLocal) = (member, isLocal)
+        self.member = member
+        self.isLocal = isLocal
         let held: HeldRecord = records.held[member.name] ?? HeldRecord()
         self.held = held
         own = isLocal ? records.own : nil

@@ -17,7 +17,7 @@ package final class RecordDriver: Sendable {
 
     let access: NodeAccess
     private let state: Mutex<State>
-    private let alarm: Alarm = Alarm()
+    private let alarm = Alarm()
 
     package init(access: NodeAccess) {
         self.access = access

@@ -25,7 +25,7 @@ package final class RecordStore: Sendable {
     }
 
     private struct State: Sendable {
-        var contents: Contents = Contents()
+        var contents = Contents()
         var queue: [Change] = []
         /// Where the changes of each member are in `queue`.
         var indices: [String: [Int]] = [:]
@@ -37,8 +37,8 @@ package final class RecordStore: Sendable {
     /// Has an element after each change of the records or the members.
     let news: AsyncStream<Void>
     private let signal: AsyncStream<Void>.Continuation
-    private let state: Mutex<State> = Mutex(State())
-    private let changes: Atomic<UInt64> = Atomic(0)
+    private let state = Mutex(State())
+    private let changes = Atomic<UInt64>(0)
 
     init() { (news, signal) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) }
 
@@ -73,7 +73,7 @@ package final class RecordStore: Sendable {
 
     private func enqueue(_ name: String, _ member: Member?) {
         state.withLock { state in
-            var change: Change = Change(name: name, member: member, own: state.contents.own)
+            var change = Change(name: name, member: member, own: state.contents.own)
             if let last = state.indices[name]?.dropFirst(Self.changeLimit - 1).first {
                 change.member = member ?? state.queue[last].member
                 state.queue[last] = change

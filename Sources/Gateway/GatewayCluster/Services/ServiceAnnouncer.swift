@@ -17,8 +17,7 @@ package final class ServiceAnnouncer: Sendable {
     private typealias Completion = @Sendable () -> Void
 
     private struct State: Sendable {
-        var published: ServiceRecord =
-            ServiceRecord([], version: RecordVersion(chance: .random(in: 0 ... .max)))
+        var published = ServiceRecord([], version: RecordVersion(chance: .random(in: 0 ... .max)))
         var notBefore: Instant = .origin
         /// The instances that wait for `notBefore`, and their completions.
         var deferred: [ServiceOffer]?
@@ -27,11 +26,12 @@ package final class ServiceAnnouncer: Sendable {
 
     private let editor: MetadataEditor
     private let records: RecordDriver
-    private let state: Mutex<State> = Mutex(State())
-    private let alarm: Alarm = Alarm()
+    private let state = Mutex(State())
+    private let alarm = Alarm()
 
     package init(editor: MetadataEditor, records: RecordDriver) {
-        (self.editor, self.records) = (editor, records)
+        self.editor = editor
+        self.records = records
     }
 
     /// Replaces all instances in one step; calls must not overlap.

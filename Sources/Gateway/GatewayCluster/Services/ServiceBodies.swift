@@ -23,7 +23,8 @@ extension InstanceBody {
             scheme: instance.offer.scheme.rawValue,
             address: instance.address
         )
-        (id, weight) = (instance.offer.id?.text, instance.offer.weight)
+        id = instance.offer.id?.text
+        weight = instance.offer.weight
         tags = instance.offer.tags.isEmpty ? nil : instance.offer.tags
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
         if instance.offer.isOutdated { note = "The new address fails; the former one serves." }
@@ -31,7 +32,8 @@ extension InstanceBody {
             note = "A certificate that the member does not trust has the same effect."
         }
         guard instance.isSummary else { return }
-        (weight, note) = (nil, "This entry stands for the member's instances, which are not known.")
+        weight = nil
+        note = "This entry stands for the member's instances, which are not known."
     }
 
     /// The member, and the id if there is one: `web1/blue`.

@@ -30,7 +30,9 @@ package struct ServiceInstance: Equatable, Sendable {
     package let isSummary: Bool
 
     package init(member: Member, offer: ServiceOffer, isSummary: Bool = false) {
-        (self.member, self.offer, self.isSummary) = (member, offer, isSummary)
+        self.member = member
+        self.offer = offer
+        self.isSummary = isSummary
     }
 
     package var health: Health {
@@ -116,7 +118,8 @@ package final class ServiceCatalog: Sendable {
         var index: ServiceIndex = previous?.index ?? ServiceIndex()
         index.apply(members.changes(since: previous?.members ?? []))
         self.index = index
-        (version, isComplete) = (snapshot.version, roster.isComplete)
+        version = snapshot.version
+        isComplete = roster.isComplete
         fetchesRecords = records.fetches
         behind = members.filter { $0.known.isBehind && $0.member.isPresent }
         let isFetching: Bool = behind.contains { $0.isAwaited && $0.held.record == nil }

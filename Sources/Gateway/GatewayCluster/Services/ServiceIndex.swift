@@ -12,7 +12,7 @@ struct ServiceIndex: Sendable {
     /// Joins the members' instances at the first use, so a service without readers costs little.
     private final class Entry: Sendable {
         let shares: Shares
-        private let joined: Mutex<Service?> = Mutex(nil)
+        private let joined = Mutex<Service?>(nil)
 
         init(_ shares: Shares) { self.shares = shares }
 
@@ -20,7 +20,7 @@ struct ServiceIndex: Sendable {
             joined.withLock { joined in
                 if let joined { return joined }
                 let sorted = shares.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-                let service: Service = Service(name, instances: sorted.flatMap(\.value))
+                let service = Service(name, instances: sorted.flatMap(\.value))
                 joined = service
                 return service
             }

@@ -38,7 +38,7 @@ struct ClusterView: Equatable, Sendable {
     var members: [String]?
     /// Members whose state has changed lately, if `members` has names.
     var unsettled: [String] = []
-    var refusedReturns: RefusedReturns = RefusedReturns()
+    var refusedReturns = RefusedReturns()
     /// Whether the member has a part of a job queue, or cannot tell.
     var hasQueues: Bool = false
 
@@ -152,7 +152,9 @@ extension MemberTrouble {
 
     fileprivate init(from json: inout JSONReader) throws(JSONError) {
         self.init(name: "", address: "", state: .suspect, since: 0)
-        var (cause, reason, advice) = (MemberCause?.none, "", "")
+        var cause = MemberCause?.none
+        var reason = ""
+        var advice = ""
         try json.enterObject()
         while let key = try json.nextKey() {
             switch key {

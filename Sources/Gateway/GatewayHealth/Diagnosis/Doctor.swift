@@ -26,7 +26,8 @@ struct Doctor: Sendable {
     let foreign: ForeignViews
 
     func examine(within timeout: Duration) async throws(Problem) -> DoctorBody {
-        let (start, startOfDay) = (MonotonicClock.now, WallClock.microseconds / 1_000)
+        let start = MonotonicClock.now
+        let startOfDay = WallClock.microseconds / 1_000
         let before = try await examination.examine()
         // Each round has half of the time, and a fifth of that is for calls and replies.
         let limit = min(timeout * 0.4, TrialSize.longest)

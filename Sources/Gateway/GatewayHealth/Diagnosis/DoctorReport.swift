@@ -114,7 +114,7 @@ struct DoctorReport: Sendable {
         var facts: ClusterFacts = own.facts(links: links, areTested: true)
         facts.gaps += unchecked(conclusion)
         comparison.add(to: &facts, conclusion)
-        let assessment: Assessment = Assessment(facts)
+        let assessment = Assessment(facts)
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(
             at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),

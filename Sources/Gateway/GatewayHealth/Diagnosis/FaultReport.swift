@@ -30,7 +30,9 @@ struct FaultReport: Sendable {
             guard alike.count > Self.shownOfOneKind, var all = alike.first else { return alike }
             let names = Set(alike.flatMap { $0.members ?? [$0.member].compactMap(\.self) }).sorted()
             all.summary = "\(names.count) members have the same problem. The first: \(all.summary)"
-            (all.member, all.members, all.evidence) = (nil, names, [Self.sentence(naming: names)])
+            all.member = nil
+            all.members = names
+            all.evidence = [Self.sentence(naming: names)]
             return [all]
         }
     }
@@ -104,7 +106,8 @@ struct FaultReport: Sendable {
     // MARK: Several members
 
     private func finding(between link: Link, _ fault: NetworkFault) -> FindingBody {
-        let (a, b) = (link.from, link.to)
+        let a = link.from
+        let b = link.to
         let state = troubles[link]?.state ?? .alive
         let isGone = state == .dead
         return FindingBody(

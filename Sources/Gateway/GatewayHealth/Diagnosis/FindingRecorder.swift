@@ -8,7 +8,7 @@ import Synchronization
 
 /// Writes the beginnings and ends of findings to the history, for a node and for an observer.
 final class FindingRecorder: Sendable {
-    private let tracker: Mutex<FindingTracker> = Mutex(FindingTracker())
+    private let tracker = Mutex(FindingTracker())
 
     /// Records what has changed; a finding that is not about one member is listed under `name`.
     func record(

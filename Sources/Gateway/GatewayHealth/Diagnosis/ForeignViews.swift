@@ -36,7 +36,7 @@ final class ForeignViews: Sendable {
 
     private let access: NodeAccess
     private let gossip: GossipEnvelope
-    private let latest: Mutex<(begun: Instant, round: Task<Round, Never>)?> = Mutex(nil)
+    private let latest = Mutex<(begun: Instant, round: Task<Round, Never>)?>(nil)
 
     init(_ access: NodeAccess, _ gossip: GossipEnvelope) {
         self.access = access
@@ -91,8 +91,10 @@ final class ForeignViews: Sendable {
             let keyring = try? Keyring(gossip.encrypts ? keys : [])
         else { return nil }
         var settings = LookSettings()
-        (settings.transport, settings.timeout) = (.plain, timeout)
-        (settings.label, settings.keyring) = (gossip.label, keyring)
+        settings.transport = .plain
+        settings.timeout = timeout
+        settings.label = gossip.label
+        settings.keyring = keyring
         return try? Inspector(settings)
     }
 
@@ -103,7 +105,9 @@ final class ForeignViews: Sendable {
         var view: Result<MemberView, LookFailure> = await inspector.look(at: address)
         // The program's state can take megabytes for each member, and is not compared.
         if case .success(var table) = view {
-            (table.state.instances, table.state.silences, table.state.events) = ([], [], [])
+            table.state.instances = []
+            table.state.silences = []
+            table.state.events = []
             view = .success(table)
         }
         return Answer(member: member, view: view)

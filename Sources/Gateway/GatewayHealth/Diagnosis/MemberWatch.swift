@@ -28,8 +28,12 @@ struct MemberWatch: Sendable {
     private let instant: Instant
 
     init(history: MemberHistory, _ report: NodeReport, at now: Int64) {
-        (self.history, self.now, acceptedAt) = (history, now, report.acceptedAt)
-        (links, probeTimeout, instant) = (report.links, report.probeTimeout, MonotonicClock.now)
+        self.history = history
+        self.now = now
+        acceptedAt = report.acceptedAt
+        links = report.links
+        probeTimeout = report.probeTimeout
+        instant = MonotonicClock.now
     }
 
     /// The members that this node knows to be in trouble, sorted by name.

@@ -38,7 +38,9 @@ extension NodeFacts {
         gauges: CountsByName,
         _ journal: JournalFigures?
     ) {
-        (counts, period, latest) = (growth.counts.facts, growth.period, growth.latest?.facts)
+        counts = growth.counts.facts
+        period = growth.period
+        latest = growth.latest?.facts
         waitingMessages = gauges[.messagesWaiting]
         hasReloadFailed = gauges[.reloadFailed] > 0
         storage = journal?.facts
@@ -74,23 +76,25 @@ struct JournalFigures: Sendable {
     var stuck: [StuckConsumer] = []
     /// The messages of the inbox that wait for a reader.
     var backlog: Amount = .zero
-    var unread: UnreadMessages = UnreadMessages()
+    var unread = UnreadMessages()
     var hasHadReader: Bool = true
     /// The members for which durable messages wait.
     var outbox: [(recipient: OutboxRecipient, reason: OutboxReason)] = []
     var takeover: Takeover?
-    var limits: JournalLimits = JournalLimits()
+    var limits = JournalLimits()
     /// Whether the journal has told of its consumers, unread messages and outbox.
     var isComplete: Bool = true
 
     fileprivate var facts: StorageFacts {
-        var facts: StorageFacts = StorageFacts(readerTimeout: limits.readerTimeout)
-        (facts.trouble, facts.isComplete) = (trouble, isComplete)
-        (facts.backlog, facts.deadLetters) = (backlog.messages, deadLetters)
+        var facts = StorageFacts(readerTimeout: limits.readerTimeout)
+        facts.trouble = trouble
+        facts.isComplete = isComplete
+        facts.backlog = backlog.messages
+        facts.deadLetters = deadLetters
         facts.discardsAbandoned = limits.discardsAbandoned
         facts.isNearlyFull = backlog.exceeds(limits.inbox - limits.inbox / 5)
         facts.consumers = consumers.map { consumer in
-            let messages: Int = Int(clamping: consumer.behind) + consumer.leased
+            let messages = Int(clamping: consumer.behind) + consumer.leased
             let loss: StorageFacts.Loss? = consumer.sinceLoss.map { (consumer.lost, $0) }
             return (consumer.name, consumer.topics, messages, consumer.idle, loss)
         }
@@ -129,7 +133,7 @@ struct CountsByName: Sendable {
     }
 
     fileprivate var facts: NodeFacts.Counts {
-        var counts: NodeFacts.Counts = NodeFacts.Counts()
+        var counts = NodeFacts.Counts()
         counts.pauses = self[.pauses]
         counts.refutations = self[.refutations]
         counts.packetsOverrun = self[.packetsOverrun]
@@ -194,7 +198,7 @@ final class RecentCounts: Sendable {
         let samples: Deque<Sample> = samples.withLock { $0 }
         guard let oldest = samples.first else { return Growth() }
         func growth(since sample: Sample) -> CountsByName {
-            var counts: CountsByName = CountsByName()
+            var counts = CountsByName()
             for (name, count) in counters {
                 // A counter that is new has begun at zero.
                 let before: UInt64 = sample.counters[name] ?? 0

@@ -15,7 +15,8 @@ extension QueueReport {
             .milliseconds(now - member.sinceUnixMilliseconds)
         }
         var facts = QueueFacts()
-        (facts.queues, facts.holding) = (queues, holding)
+        facts.queues = queues
+        facts.holding = holding
         facts.drained = draining.filter { roster.member(named: $0)?.state == .alive }
         // A suspect member has its own finding.
         facts.silent = silent.filter { roster.member(named: $0)?.state == .alive }

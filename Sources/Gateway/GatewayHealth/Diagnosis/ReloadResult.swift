@@ -15,7 +15,7 @@ package final class ReloadResult: Sendable {
         }
     ]
 
-    private let hasFailed: Atomic<Bool> = Atomic(false)
+    private let hasFailed = Atomic<Bool>(false)
 
     package init() {}
 

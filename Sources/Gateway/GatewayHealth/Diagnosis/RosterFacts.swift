@@ -66,7 +66,7 @@ extension ServiceCatalog {
     }
 
     var missingRecords: MissingRecords {
-        var missing: MissingRecords = MissingRecords()
+        var missing = MissingRecords()
         for services in behind {
             let name: String = services.member.name
             switch services.held.fault {
@@ -91,13 +91,14 @@ extension ServiceInstance {
             case .left: .left
             case .unknown: .unknown
             }
-        var facts: ServiceFacts.Instance = ServiceFacts.Instance(
+        var facts = ServiceFacts.Instance(
             at: member.name,
             judged,
             since: sinceUnixMilliseconds,
             evidence: InstanceBody(self).sentence
         )
-        (facts.id, facts.isRedirected) = (offer.id?.text, offer.isRedirected)
+        facts.id = offer.id?.text
+        facts.isRedirected = offer.isRedirected
         facts.isOutdated = offer.isOutdated
         return facts
     }

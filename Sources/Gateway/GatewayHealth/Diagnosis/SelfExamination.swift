@@ -26,10 +26,10 @@ struct SelfExamination: Sendable {
         /// Whether `GET /readyz` would return 200.
         var isReady: Bool
         var services: Collected<[ServiceFacts]> = .notAsked
-        var missingRecords: MissingRecords = MissingRecords()
+        var missingRecords = MissingRecords()
         /// The members that this node does not reach directly.
         var routes: [String: LaneRoute] = [:]
-        var refusedReturns: RefusedReturns = RefusedReturns()
+        var refusedReturns = RefusedReturns()
         var unansweredJoins: Collected<[String: String]> = .notAsked
         /// Findings of other members about themselves that explain what this node sees.
         var told: [FindingBody] = []
@@ -40,11 +40,14 @@ struct SelfExamination: Sendable {
 
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
-            var facts: ClusterFacts = ClusterFacts(from: .inside)
-            (facts.members, facts.services) = (.known(roster.facts), services)
+            var facts = ClusterFacts(from: .inside)
+            facts.members = .known(roster.facts)
+            facts.services = services
             facts.missingRecords = missingRecords
             if let queues { facts.queues = .known(queues.facts(among: roster)) }
-            (facts.node, facts.reported, facts.measured) = (.known(node), told, links)
+            facts.node = .known(node)
+            facts.reported = told
+            facts.measured = links
             let lanes: [String: RouteFacts.Route] = routes.mapValues {
                 if case .detour(let relay) = $0 { .detour(relay) } else { .unreachable }
             }
@@ -168,12 +171,14 @@ struct SelfExamination: Sendable {
             return stored
         }
         stored.takeover = takeover
-        (stored.consumers, stored.unread) = (consumers, unread)
+        stored.consumers = consumers
+        stored.unread = unread
         stored.hasHadReader = feed.hasHadReader
         stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
         if let queue = self.consumers {
             let stuck: [StuckConsumer]? = await Self.answer { queue.findStuck($0) } ?? nil
-            (stored.stuck, stored.isComplete) = (stuck ?? [], stuck != nil)
+            stored.stuck = stuck ?? []
+            stored.isComplete = stuck != nil
         }
         return stored
     }

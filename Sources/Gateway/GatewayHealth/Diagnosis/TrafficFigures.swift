@@ -17,7 +17,7 @@ extension TrafficFacts {
             else { continue }
             let minute: RequestFigures = tally.lastMinute(at: seen.time)
             let latest: [RequestFailure] = tally.watch.latest
-            var found: Failures = Failures(
+            var found = Failures(
                 minute.failures,
                 of: minute.requests,
                 codes: Set(latest.map(\.code)).sorted(),

@@ -30,7 +30,7 @@ struct ViewComparison: Sendable {
 
     /// Adds the views, and what the other members have found out about themselves.
     func add(to facts: inout ClusterFacts, _ conclusion: DoctorRun.Conclusion) {
-        var views: ViewFacts = ViewFacts(disputes: wrongDeaths(conclusion))
+        var views = ViewFacts(disputes: wrongDeaths(conclusion))
         views.asker = asker
         views.lists = witnesses.map { ($0.name, $0.difference.missing, $0.difference.extra) }
         views.nodes = witnesses.filter(\.isPingd).map {
@@ -53,9 +53,9 @@ struct ViewComparison: Sendable {
 
     /// Members that answer, though some consider them dead, unless a fault of a link explains it.
     private func wrongDeaths(_ conclusion: DoctorRun.Conclusion) -> [ViewFacts.Dispute] {
-        let faulty: Set<String> = Set(conclusion.faults.flatMap(\.scope.members))
+        let faulty = Set<String>(conclusion.faults.flatMap(\.scope.members))
         let working: [Link] = conclusion.states.filter { $0.value.cause == nil }.map(\.key)
-        let reached: Set<String> = Set(working.map(\.to)).subtracting(faulty)
+        let reached = Set<String>(working.map(\.to)).subtracting(faulty)
         var accusers: [String: [String]] = [:]
         for witness in witnesses where !faulty.contains(witness.name) {
             for trouble in witness.view.troubles
@@ -82,7 +82,8 @@ extension ViewComparison {
         var extra: [String] = []
 
         init(missing: [String] = [], extra: [String] = []) {
-            (self.missing, self.extra) = (missing, extra)
+            self.missing = missing
+            self.extra = extra
         }
 
         /// Compares what a witness has told with the asker's roster.

@@ -61,7 +61,8 @@ package struct ViewExchange: Sendable {
         _ digest: String,
         within timeout: Duration
     ) async -> PeerView {
-        let (start, wall) = (MonotonicClock.now, WallClock.microseconds / 1_000)
+        let start = MonotonicClock.now
+        let wall = WallClock.microseconds / 1_000
         let json: [UInt8]
         do {
             json = try await access.call(
@@ -78,7 +79,8 @@ package struct ViewExchange: Sendable {
         }
         let half = Int64((MonotonicClock.now - start) / .milliseconds(1) / 2)
         let difference = ViewComparison.Difference(view, of: member, known)
-        (view.members, view.unsettled) = (nil, [])
+        view.members = nil
+        view.unsettled = []
         return .view(
             ViewComparison.Witness(
                 name: member,

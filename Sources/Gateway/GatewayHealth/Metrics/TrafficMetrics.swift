@@ -9,12 +9,13 @@ extension TrafficSnapshot {
     private typealias Series = (labels: [(String, String)], tally: RequestTally)
 
     /// Each is one of `ResponseTimes.bounds`.
-    private static let bounds: BucketBounds = BucketBounds([
+    private static let bounds = BucketBounds([
         0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
     ])
 
     func write(to writer: inout ExpositionWriter) {
-        var (services, instances): ([Series], [Series]) = ([], [])
+        var services: [Series] = []
+        var instances: [Series] = []
         for (key, tally) in table.tallies.sorted(by: { $0.key < $1.key }) {
             let series: Series = (Self.labels(key), tally)
             if key.instance == nil { services.append(series) } else { instances.append(series) }

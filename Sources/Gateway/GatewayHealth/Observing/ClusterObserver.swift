@@ -16,7 +16,7 @@ package struct ObserverSettings: Sendable {
     /// The name in `GET /self` and `GET /status`; the cluster never hears it.
     package var name: String
     package var addresses: [GivenAddress]
-    package var look: LookSettings = LookSettings()
+    package var look = LookSettings()
     /// The time from the beginning of one round of looks to that of the next.
     package var interval: Duration = .seconds(10)
     /// The age from which a ring's heartbeat is too old; zero if no age is.
@@ -53,7 +53,7 @@ package final class ClusterObserver: MemberSource {
     /// What one round hands to the next.
     private struct Progress: Sendable {
         var cycle: LookCycle
-        var members: ObservedMembers = ObservedMembers()
+        var members = ObservedMembers()
     }
 
     /// Looks at the same time.
@@ -64,11 +64,11 @@ package final class ClusterObserver: MemberSource {
     let startedAt: Instant = MonotonicClock.now
     private let logger: Logger
     private let lookup: GivenAddressLookup
-    private let recorder: FindingRecorder = FindingRecorder()
-    private let state: Mutex<State>
+    private let recorder = FindingRecorder()
+    private let state = Mutex<State>
     private let progress: Mutex<Progress>
     /// Held while the delegate is called, which expects one event after the other.
-    private let delivery: Mutex<Void> = Mutex(())
+    private let delivery: Mutex<Void>(())
 
     /// Throws if the system has no threads or descriptors left.
     package init(_ settings: ObserverSettings, logger: Logger) throws(Errno) {
@@ -109,7 +109,8 @@ package final class ClusterObserver: MemberSource {
     package func run(for delegate: some ObserverDelegate) async {
         async let measuring: Void = measure(for: delegate)
         while !Task.isCancelled {
-            let (begun, interval) = (MonotonicClock.now, settings.interval)
+            let begun = MonotonicClock.now
+            let interval = settings.interval
             await lookOnce(for: delegate)
             // Members get a pause even after a round that took longer than the interval.
             try? await Task.sleep(for: max(interval / 10, begun + interval - MonotonicClock.now))
@@ -158,7 +159,7 @@ package final class ClusterObserver: MemberSource {
         for name in Successors(program: next.cycle.survey.program).replaced(among: listed.members) {
             _ = delegate.history.remove(name, from: listed)
         }
-        let judged: ObserverDiagnosis = ObserverDiagnosis(round, delegate.roster, delegate.history)
+        let judged = ObserverDiagnosis(round, delegate.roster, delegate.history)
         recorder.record(
             judged.findings,
             by: settings.name,
@@ -251,8 +252,7 @@ package final class ClusterObserver: MemberSource {
     ]
 
     /// Declares the metrics, for a node.
-    package static let noReadings: Readings =
-        Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
+    package static let noReadings = Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
         + Readings(ObserverDiagnosis.metrics, of: nil)
 
     /// The present numbers; those of the round are missing while no member answers.

@@ -21,8 +21,8 @@ final class GivenAddressLookup: Sendable {
     private static let timeout: Duration = .seconds(5)
 
     private let thread: LoopRemote
-    private let isBusy: Atomic<Bool> = Atomic(false)
-    private let latest: Mutex<Found> = Mutex(Found())
+    private let isBusy = Atomic<Bool>(false)
+    private let latest = Mutex(Found())
 
     init() throws(Errno) { thread = try LoopThread.start(name: "observer-dns") { _ in } }
 

@@ -17,7 +17,7 @@ struct LookCycle: Sendable {
     /// The latest answer of every address.
     private(set) var survey: ClusterSurvey
     /// The tables of this round alone; older views would outvote the news in a large cluster.
-    private(set) var fresh: ClusterSurvey = ClusterSurvey()
+    private(set) var fresh = ClusterSurvey()
     /// Whether a member has answered in this round.
     private(set) var hasAnswer: Bool = false
     /// The survey at the end of the cycle before the last, since when all were asked again.
@@ -39,7 +39,10 @@ struct LookCycle: Sendable {
     /// Begins a round; `given` takes effect with the next cycle.
     mutating func beginRound(given: [SocketAddress]) {
         self.given = given
-        (fresh, hasAnswer, looksInRound, beganInRound) = (ClusterSurvey(), false, 0, false)
+        fresh = ClusterSurvey()
+        hasAnswer = false
+        looksInRound = 0
+        beganInRound = false
     }
 
     /// Returns up to `limit` addresses to ask; none if the round is complete.
@@ -75,7 +78,9 @@ struct LookCycle: Sendable {
                 survey.record(.failure(.notDialled), from: listed)
             }
         }
-        (view.state.parts, view.state.instances, view.state.silences) = ([], [], [])
+        view.state.parts = []
+        view.state.instances = []
+        view.state.silences = []
         view.state.partitions = []
         fresh.record(.success(view), from: address)
     }
@@ -99,7 +104,11 @@ struct LookCycle: Sendable {
             survey.forget(look.address)
         }
         if !answering.isEmpty { fallback = answering }
-        (earlier, previous) = (previous, answering.isEmpty ? nil : survey)
-        (queue, position, queued, answering) = ([], 0, [], [])
+        earlier = previous
+        previous = answering.isEmpty ? nil : survey
+        queue = []
+        position = 0
+        queued = []
+        answering = []
     }
 }

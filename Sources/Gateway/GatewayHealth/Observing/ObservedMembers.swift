@@ -41,7 +41,7 @@ struct ObservedMembers: Sendable {
             next[listed.name] = member
             events += Self.changes(from: before, to: member)
         }
-        let living: Set<MemberName> = Set(all.lazy.filter { $0.livingIn > 0 }.map(\.member.name))
+        let living = Set<MemberName>(all.lazy.filter { $0.livingIn > 0 }.map(\.member.name))
         for (name, member) in members.sorted(by: { $0.key < $1.key })
         where next[name] == nil && member.isPresent {
             if living.contains(name), next.count < Self.limit {

@@ -29,13 +29,14 @@ struct ObserverDiagnosis: Sendable {
     /// `round` is `nil` until the first round of looks has ended.
     init(_ round: ClusterObserver.Round?, _ roster: Roster, _ history: MemberHistory) {
         members = roster.soFar
-        var facts: ClusterFacts = ClusterFacts(from: .outside)
+        var facts = ClusterFacts(from: .outside)
         facts.gaps = round?.lookupFailures ?? []
         if let round, members.isComplete {
             let former: [String: FormerMembers.Entry] = history.formerMembers
             facts.members = .known(members.snapshot.facts)
             let catalog: ServiceCatalog = roster.servicesSoFar
-            (facts.services, facts.missingRecords) = (catalog.facts, catalog.missingRecords)
+            facts.services = catalog.facts
+            facts.missingRecords = catalog.missingRecords
             facts.gaps += round.report.unchecked
             facts.measured = round.report.findings.filter {
                 $0.kind != .memberFailed || former[$0.member ?? ""]?.ending != .removed

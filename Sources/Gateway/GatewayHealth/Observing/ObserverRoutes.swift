@@ -47,8 +47,12 @@ package struct ObserverRoutes: Sendable {
         _ server: ServerReference,
         version: String
     ) {
-        (self.observer, self.roster, self.history) = (observer, roster, history)
-        (self.admission, self.server, self.version) = (admission, server, version)
+        self.observer = observer
+        self.roster = roster
+        self.history = history
+        self.admission = admission
+        self.server = server
+        self.version = version
         sampler = Sampler(members: { roster.soFar.snapshot }, received: { 0 })
         counts = NamedCounts(sources: [
             { server.readings }, { feed.readings }, { observer.readings },
@@ -80,7 +84,8 @@ package struct ObserverRoutes: Sendable {
     private var now: String { Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000) }
 
     private func show(_ request: Request) -> Response {
-        let (settings, readings) = (observer.settings, counts.now(with: nil))
+        let settings = observer.settings
+        let readings = counts.now(with: nil)
         let noVersions = VersionsBody(min: 0, max: 0, current: 0)
         var body = SelfBody(
             name: settings.name,
@@ -111,7 +116,7 @@ package struct ObserverRoutes: Sendable {
         // An observer has only its own view.
         try request.query.allow("local")
         let round: ClusterObserver.Round? = observer.latestRound
-        let found: ObserverDiagnosis = ObserverDiagnosis(round, roster, history)
+        let found = ObserverDiagnosis(round, roster, history)
         let members: RosterSnapshot = found.members
         let body = StatusBody(
             at: now,
@@ -134,7 +139,7 @@ package struct ObserverRoutes: Sendable {
     private func doctor(_ request: Request) throws(Problem) -> Response {
         _ = try DoctorQuery(request)
         let round: ClusterObserver.Round? = observer.latestRound
-        let found: ObserverDiagnosis = ObserverDiagnosis(round, roster, history)
+        let found = ObserverDiagnosis(round, roster, history)
         let body = DoctorBody(
             at: now,
             asked: round?.report.asked ?? 0,
@@ -160,7 +165,8 @@ package struct ObserverRoutes: Sendable {
     private func forget(_ request: Request) throws(Problem) -> Response {
         _ = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a request to forget a member")
-        let (name, members) = (request.parameters["name"] ?? "", try roster.complete())
+        let name = request.parameters["name"] ?? ""
+        let members = try roster.complete()
         switch history.remove(name, from: members) {
         case .alive: throw .memberAlive(name)
         case .unknown: throw .noSuchMember(name, in: members)

@@ -18,7 +18,7 @@ struct Successors: Sendable {
         let dead: [Member] = members.filter { $0.state == .dead && stem(of: $0.name) != nil }
         guard !dead.isEmpty else { return [] }
         let living: [Member] = members.filter { $0.state == .alive }
-        let addresses: Set<String> = Set(living.map(\.address))
+        let addresses = Set<String>(living.map(\.address))
         let byStem: [String?: [Member]] = Dictionary(grouping: living) { stem(of: $0.name) }
         return dead.filter { old in
             if addresses.contains(old.address) { return true }

@@ -77,7 +77,8 @@ package final class Sampler: Sendable {
         members: @escaping @Sendable () -> MemberSnapshot,
         received: @escaping @Sendable () -> UInt64
     ) {
-        (self.members, self.received) = (members, received)
+        self.members = members
+        self.received = received
         state = Mutex(State(totals: Totals(cpuSeconds: ProcessFigures.cpuTime)))
     }
 

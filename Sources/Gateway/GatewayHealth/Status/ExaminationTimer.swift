@@ -29,12 +29,12 @@ package final class ExaminationTimer: Sendable {
     private static let onsetDelay: Duration = .seconds(3)
 
     private let own: OwnFindings
-    private let recorder: FindingRecorder = FindingRecorder()
+    private let recorder = FindingRecorder()
     /// The time between two examinations of a quiet node, and between two entries of the history.
     private let interval: Duration
-    private let alarm: Alarm = Alarm()
-    private let memberAlarm: Alarm = Alarm()
-    private let state: Mutex<State> = Mutex(State())
+    private let alarm = Alarm()
+    private let memberAlarm = Alarm()
+    private let state = Mutex(State())
 
     init(_ own: OwnFindings, interval: Duration) {
         self.own = own

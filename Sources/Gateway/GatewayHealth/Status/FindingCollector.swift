@@ -33,7 +33,7 @@ final class FindingCollector: Sendable {
     private static let timeout: Duration = .seconds(2)
 
     private let access: NodeAccess
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(_ access: NodeAccess) { self.access = access }
 

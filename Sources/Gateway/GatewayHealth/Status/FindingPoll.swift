@@ -116,7 +116,7 @@ struct FindingPoll: Sendable {
 /// What the other members add to `status`.
 struct MemberReports: Sendable {
     private(set) var findings: [FindingBody] = []
-    fileprivate(set) var coverage: StatusBody.Reports = StatusBody.Reports()
+    fileprivate(set) var coverage = StatusBody.Reports()
     private var gaps: [String] = []
 
     /// What the members could not check, and whose findings are not known.

@@ -14,7 +14,7 @@ import Synchronization
 package final class OwnFindings: Sendable {
     private struct State: Sendable {
         var findings: [FindingBody] = []
-        var shared: SharedFindings = SharedFindings()
+        var shared = SharedFindings()
         /// When this node first found each of the present problems.
         var starts: [FindingCause: String] = [:]
         /// The latest examination that another member has asked for.
@@ -31,7 +31,7 @@ package final class OwnFindings: Sendable {
 
     let examination: SelfExamination
     private let editor: MetadataEditor
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(_ examination: SelfExamination, editor: MetadataEditor) {
         self.examination = examination

@@ -78,7 +78,8 @@ extension SelfExamination.Result {
 
     /// Findings about the other members, from this node's own links alone.
     private var members: [FindingBody] {
-        var (links, complaints) = ([Link: LinkState](), [Link: LinkState]())
+        var links = [Link: LinkState]()
+        var complaints = [Link: LinkState]()
         let byLink = Dictionary(
             troubles.map { (Link(from: report.name, to: $0.name), $0) },
             uniquingKeysWith: { first, _ in first }

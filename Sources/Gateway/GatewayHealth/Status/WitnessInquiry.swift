@@ -59,7 +59,7 @@ struct WitnessInquiry: Sendable {
     private func views(of names: [String], in roster: MemberSnapshot) async -> [ViewComparison
         .Witness]
     {
-        let known: ViewComparison.KnownMembers = ViewComparison.KnownMembers(roster, at: 0)
+        let known = ViewComparison.KnownMembers(roster, at: 0)
         let digest: String = ClusterView.digest(of: roster)
         return await withTaskGroup(of: ViewExchange.PeerView.self) { group in
             for name in names {

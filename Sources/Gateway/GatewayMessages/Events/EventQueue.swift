@@ -70,7 +70,8 @@ struct EventQueue: Sendable {
         if recipient.confirmed + 1 < oldest {
             batch.entries.append(.init(number: oldest - 1, payload: EventEntry.dropped.bytes))
         }
-        var (number, bytes) = (max(recipient.confirmed + 1, oldest), 0)
+        var number = max(recipient.confirmed + 1, oldest)
+        var bytes = 0
         while number <= last, batch.entries.count < OutboxBatch.entries,
             bytes < OutboxBatch.payloadBytes
         {

@@ -31,7 +31,8 @@ package struct EventsRoute: Sendable {
             ],
             body: EventFrame.opening(at: place, gap)
         )
-        let (feed, isPeeking) = (feed, query.isPeeking || request.method == .head)
+        let feed = feed
+        let isPeeking = query.isPeeking || request.method == .head
         return .stream(
             head,
             ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in

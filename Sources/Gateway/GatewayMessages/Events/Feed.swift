@@ -74,7 +74,8 @@ package final class Feed: Sendable {
         self.limits = limits
         userEvents = EventReceiver()
         journal = nil
-        (inboxStore, fetches) = (nil, nil)
+        inboxStore = nil
+        fetches = nil
         let inbox = Inbox(limits: limits.inbox, first: first)
         state = Mutex(State(limits, inbox: inbox, log: first))
     }
@@ -99,7 +100,8 @@ package final class Feed: Sendable {
     ) {
         self.limits = limits
         userEvents = EventReceiver(marks, in: journal)
-        (self.journal, fetches) = (journal, FetchedMessages(journal))
+        self.journal = journal
+        fetches = FetchedMessages(journal)
         let log = UInt64(max(1, WallClock.microseconds))
         let stored = journal.statistics
         let inbox = Inbox(
@@ -143,7 +145,7 @@ package final class Feed: Sendable {
         case .received(let received, let isGossip, let acknowledgement):
             let isRepeated = isGossip && isRepeat(received)
             guard !isRepeated else { return }
-            let message: InboxMessage = InboxMessage(received, atUnixMilliseconds: now)
+            let message = InboxMessage(received, atUnixMilliseconds: now)
             if let inboxStore {
                 inboxStore.store(message, acknowledgement)
             } else {
@@ -259,7 +261,8 @@ package final class Feed: Sendable {
     /// are in memory.
     func history(for query: MessagesQuery, after: UInt64?) -> InboxHistory? {
         guard let journal else { return nil }
-        let (missing, stored) = (state.withLock { $0.inbox.missing }, journal.statistics)
+        let missing = state.withLock { $0.inbox.missing }
+        let stored = journal.statistics
         func isOnlyStored(_ last: UInt64, _ room: InboxRoom) -> Bool {
             // Only the journal knows whether a deleted message had one of the topics.
             after ?? 0 < last && (room.holds(last) || !query.topics.isEmpty)

@@ -43,7 +43,8 @@ final class SerfEventSender: Sendable {
         let result = await access.node.withSerf {
             serf,
             _ throws(SerfRefusal) -> (UInt64, [SerfOutput]) in
-            let (time, name) = (serf.eventClock.time, event.name)
+            let time = serf.eventClock.time
+            let name = event.name
             return (
                 time, try serf.send(event: name, payload: event.payload, coalesces: event.coalesces)
             )

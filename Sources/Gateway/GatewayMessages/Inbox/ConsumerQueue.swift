@@ -302,7 +302,8 @@ package final class ConsumerQueue: Sendable {
         with answer: LeaseResult
     ) -> Instant? {
         let (overdue, next) = state.withLock { state in
-            var (overdue, others): ([Waiting], Deque<Waiting>) = ([], [])
+            var overdue: [Waiting] = []
+            var others: Deque<Waiting> = []
             for request in state.lines[name]?.requests ?? [] {
                 if request.number <= last, state.isEnding || request.deadline <= now {
                     overdue.append(request)

@@ -26,7 +26,8 @@ package struct ConsumersRoute: Sendable {
     }
 
     private func acknowledge(_ request: Request) async throws(Problem) -> Response {
-        let (ack, consumers) = (try AckRequest(request), try consumers.required())
+        let ack = try AckRequest(request)
+        let consumers = try consumers.required()
         let unknown = try await Problem.fromJournal { () async throws(JournalError) in
             try await consumers.acknowledge(ack.sequences, by: ack.consumer)
         }
@@ -92,7 +93,8 @@ extension ConsumersBody.Consumer {
             leased: status.leased,
             behind: status.behind
         )
-        (lost, topics) = (status.lost, status.topics)
+        lost = status.lost
+        topics = status.topics
         idleSeconds = status.idle.map { Int($0.components.seconds) }
     }
 }

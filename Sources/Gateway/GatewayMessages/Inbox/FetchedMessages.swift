@@ -18,7 +18,7 @@ final class FetchedMessages: Sendable {
     }
 
     private let journal: JournalStore
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(_ journal: JournalStore) { self.journal = journal }
 

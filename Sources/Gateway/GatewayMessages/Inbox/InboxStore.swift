@@ -15,12 +15,12 @@ import Synchronization
 /// A peer gets no acknowledgement before its messages are stored.
 package final class InboxStore: Sendable {
     /// The size of one batch; a single arrival may be larger.
-    private static let batchLimit: Amount = Amount(messages: 4_096, bytes: 8 << 20)
+    private static let batchLimit = Amount(messages: 4_096, bytes: 8 << 20)
     /// Messages that wait and did not come by lane, since lanes have limits of their own.
     ///
     /// A further packet or stream is lost; a further batch of an outbox is refused, so the sender
     /// keeps it.
-    private static let waitingLimit: Amount = Amount(messages: 16_384, bytes: 64 << 20)
+    private static let waitingLimit = Amount(messages: 16_384, bytes: 64 << 20)
     /// How long after a failure the batch is stored again.
     private static let pause: Duration = .seconds(1)
     /// Peers whose position is held in memory; the journal recognises repeated messages of others.
@@ -157,7 +157,8 @@ package final class InboxStore: Sendable {
         _ completion: @escaping Completion
     ) -> Bool {
         var arrival = Arrival(messages)
-        (arrival.positions, arrival.completion) = (positions, completion)
+        arrival.positions = positions
+        arrival.completion = completion
         return enqueue(arrival)
     }
 
@@ -210,7 +211,8 @@ package final class InboxStore: Sendable {
     }
 
     private func takeBatch(_ state: inout State) -> [Arrival] {
-        var (batch, size): ([Arrival], Amount) = ([], .zero)
+        var batch: [Arrival] = []
+        var size: Amount = .zero
         let limit = state.trouble?.maySpareSmallBatch == true ? .zero : Self.batchLimit
         while let next = state.waiting.first {
             size += Amount(messages: next.messages.count, bytes: next.bytes)

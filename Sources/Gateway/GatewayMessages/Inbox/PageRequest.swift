@@ -32,7 +32,8 @@ final class PageRequest: Sendable {
     private let state: Mutex<State>
 
     init(_ query: MessagesQuery, of feed: Feed) {
-        (self.query, self.feed) = (query, feed)
+        self.query = query
+        self.feed = feed
         state = Mutex(State(after: query.after))
     }
 
@@ -41,7 +42,8 @@ final class PageRequest: Sendable {
         let result: Result<InboxPage, JournalError>? = state.withLock { state in
             if case .answered(let result) = state.progress {
                 guard case .success(let page) = result, page.isEmpty else { return result }
-                (state.after, state.progress) = (page.next - 1, .idle)
+                state.after = page.next - 1
+                state.progress = .idle
             }
             let page = nextPage(&state)
             return isLast || !page.isEmpty ? .success(page) : nil
@@ -127,7 +129,8 @@ struct InboxHistory: Sendable {
             page.gap =
                 page.gap
                 || start <= piece.deleted && start + UInt64(piece.entries.count) < piece.next
-            (page.next, page.oldest) = (piece.next, piece.oldest)
+            page.next = piece.next
+            page.oldest = piece.oldest
             for entry in piece.entries {
                 guard page.entries.count < query.limit else {
                     page.next = entry.sequence

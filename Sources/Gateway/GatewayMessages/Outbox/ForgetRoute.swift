@@ -159,7 +159,8 @@ package struct ForgetRoute: Sendable {
         to name: String,
         within timeout: Duration
     ) async -> [String: PeerDecision] {
-        let (others, body) = (snapshot.otherLiveMembers, Array(name.utf8))
+        let others = snapshot.otherLiveMembers
+        let body = Array(name.utf8)
         return await access.callEach(.forget, of: others, body: body, within: timeout)
             .mapValues(Self.answer)
     }

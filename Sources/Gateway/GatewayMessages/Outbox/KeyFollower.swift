@@ -41,7 +41,7 @@ final class KeyFollower: Sendable {
     private let receipts: DeliveryTracker
     private let waits: OutboxWaits
     private let tasks = KeyedTasks()
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(
         _ journal: JournalStore,
@@ -49,7 +49,10 @@ final class KeyFollower: Sendable {
         _ receipts: DeliveryTracker,
         _ waits: OutboxWaits
     ) {
-        (self.journal, self.roster, self.receipts, self.waits) = (journal, roster, receipts, waits)
+        self.journal = journal
+        self.roster = roster
+        self.receipts = receipts
+        self.waits = waits
     }
 
     var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
@@ -91,7 +94,9 @@ final class KeyFollower: Sendable {
                 state.version != snapshot.version
                 && state.recipients.contains { snapshot.member(named: $0)?.isPresent != true }
             guard state.isDue || hasNews else { return false }
-            (state.recipients, state.isDue, state.version) = ([], false, snapshot.version)
+            state.recipients = []
+            state.isDue = false
+            state.version = snapshot.version
             return true
         }
     }

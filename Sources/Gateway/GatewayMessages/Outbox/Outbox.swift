@@ -39,7 +39,7 @@ package final class Outbox: Sendable {
     private let results: OutboxResults
     private let delivery: OutboxDriver
     private let follower: KeyFollower
-    private let expiry: Alarm = Alarm()
+    private let expiry = Alarm()
 
     package init(
         _ journal: JournalStore,
@@ -47,7 +47,9 @@ package final class Outbox: Sendable {
         _ receipts: DeliveryTracker,
         _ logger: Logger
     ) {
-        (self.journal, roster, self.logger) = (journal, access.roster, logger)
+        self.journal = journal
+        roster = access.roster
+        self.logger = logger
         results = OutboxResults(receipts, routes: access.node.routes)
         delivery = OutboxDriver(journal, access, results, logger)
         follower = KeyFollower(journal, access.roster, receipts, results.waits)
@@ -267,7 +269,10 @@ struct DurableOrder: Sendable {
         key: RequestKey?,
         response: @escaping @Sendable (_ refused: Set<String>) -> Response
     ) {
-        (self.posts, self.unnamed, self.key, self.response) = (posts, unnamed, key, response)
+        self.posts = posts
+        self.unnamed = unnamed
+        self.key = key
+        self.response = response
         recipients = OutboxPost.recipients(of: posts)
     }
 

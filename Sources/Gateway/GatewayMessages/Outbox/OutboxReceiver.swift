@@ -26,15 +26,15 @@ package final class OutboxReceiver: Sendable {
     private static let refusalMemory: Duration = .seconds(70)
 
     private struct State: Sendable {
-        var outboxes: OutboxDuplicateFilter = OutboxDuplicateFilter()
+        var outboxes = OutboxDuplicateFilter()
         /// When the inbox was last full and what it owed, unless a whole batch has fitted since.
         var refusal: (at: Instant, backlog: Int)?
     }
 
     private let feed: Feed
     private let node: any ClusterNode
-    private let queue: ReorderQueue = ReorderQueue()
-    private let state: Mutex<State> = Mutex(State())
+    private let queue = ReorderQueue()
+    private let state = Mutex(State())
 
     package init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
 

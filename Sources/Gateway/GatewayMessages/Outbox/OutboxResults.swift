@@ -10,13 +10,14 @@ import Synchronization
 final class OutboxResults: Sendable {
     private typealias Counts = [OutboxStatus: UInt64]
 
-    let waits: OutboxWaits = OutboxWaits()
+    let waits = OutboxWaits()
     private let receipts: DeliveryTracker
     private let routes: LaneRoutes
-    private let counts: Mutex<Counts> = Mutex([:])
+    private let counts = Mutex<Counts>([:])
 
     init(_ receipts: DeliveryTracker, routes: LaneRoutes) {
-        (self.receipts, self.routes) = (receipts, routes)
+        self.receipts = receipts
+        self.routes = routes
     }
 
     private static let metrics: [Metric<Counts>] = [

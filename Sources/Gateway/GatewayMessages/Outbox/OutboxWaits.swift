@@ -19,12 +19,12 @@ final class OutboxWaits: Sendable {
         /// Sorted by their numbers.
         var batches: [Batch] = []
         /// The requests, by the first number of their batch.
-        var waiters: WaiterTable<UInt64, Void> = WaiterTable()
+        var waiters = WaiterTable<UInt64, Void>()
         var isEnding: Bool = false
         /// The first numbers of copies that have got another one, by that.
         var firstNumbers: [UInt64: UInt64] = [:]
         var roomVersion: UInt64 = 0
-        var roomWaiters: WaiterTable<UInt64, Void> = WaiterTable()
+        var roomWaiters = WaiterTable<UInt64, Void>()
         var lastRoomWaiter: UInt64 = 0
 
         mutating func noteRoom() {
@@ -46,7 +46,7 @@ final class OutboxWaits: Sendable {
         }
     }
 
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     /// Grows whenever copies leave the outbox, or a recipient's share of it.
     var roomVersion: UInt64 { state.withLock { $0.roomVersion } }
@@ -126,7 +126,8 @@ final class OutboxWaits: Sendable {
 extension OutboxPost {
     /// The recipients of all messages, each once, in the order of their first copy.
     static func recipients(of posts: [OutboxPost]) -> [String] {
-        var (names, seen): ([String], Set<String>) = ([], [])
+        var names: [String] = []
+        var seen: Set<String> = []
         for post in posts {
             for name in post.recipients where name != names.last && seen.insert(name).inserted {
                 names.append(name)

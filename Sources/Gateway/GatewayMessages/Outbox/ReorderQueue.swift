@@ -26,7 +26,7 @@ final class ReorderQueue: Sendable {
         var order = BatchSequence()
         var calls: [UInt64: WaitingCall] = [:]
         /// Tells each of `calls` whether its batch is the next one.
-        var waiters: WaiterTable<UInt64, Bool> = WaiterTable()
+        var waiters = WaiterTable<UInt64, Bool>()
         var lastKey: UInt64 = 0
 
         func turn(of call: WaitingCall) -> BatchSequence.Turn {
@@ -43,13 +43,14 @@ final class ReorderQueue: Sendable {
 
     private let senderLimit: Limit
     private let nodeLimit: Limit
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(
         senderLimit: Limit = Limit(calls: 32, bytes: 16 << 20),
         nodeLimit: Limit = Limit(calls: 256, bytes: 64 << 20)
     ) {
-        (self.senderLimit, self.nodeLimit) = (senderLimit, nodeLimit)
+        self.senderLimit = senderLimit
+        self.nodeLimit = nodeLimit
     }
 
     /// The number of calls that wait.

@@ -24,7 +24,8 @@ package struct EventsAndQueries: Sendable {
     package init(_ access: NodeAccess, _ feed: Feed) {
         self.access = access
         self.feed = feed
-        let (journal, marks) = (feed.userEvents.journal, feed.userEvents.marks)
+        let journal = feed.userEvents.journal
+        let marks = feed.userEvents.marks
         outbox = EventOutbox(access, journal: journal, unfinished: marks.unfinishedOutbox)
         gossip = SerfEventSender(access)
         asker = QueryAsker(access)

@@ -59,7 +59,7 @@ final class JobDriver: Sendable {
     private let alarm = Alarm()
 
     /// Runs each time that a job is refused for that reason.
-    let whenDiskIsFull: Mutex<(@Sendable () -> Void)?> = Mutex(nil)
+    let whenDiskIsFull = Mutex<(@Sendable () -> Void)?>(nil)
 
     /// - `whenChanged`: must not block.
     init(

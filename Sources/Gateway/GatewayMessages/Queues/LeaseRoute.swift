@@ -24,7 +24,8 @@ struct LeaseRoute: Sendable {
     }
 
     private func lease(_ request: Request) throws(Problem) -> Handling {
-        let (queue, query) = (try queue(of: request), request.query)
+        let queue = try queue(of: request)
+        let query = request.query
         try query.allow("limit", "wait", "lease", "worker")
         try request.requireNoMembers(of: "a lease")
         let wanted = QueueClient.Wanted(

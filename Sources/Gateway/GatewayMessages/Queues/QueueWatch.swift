@@ -71,10 +71,12 @@ package final class QueueWatch: Sendable {
         // The first holder knows the workers, so it need not ask the second.
         let asked = added.union(own.queues.filter { $0.holders.first != name }.map(\.name))
         let members = Set(asked.flatMap(view.members.servers)).subtracting([name]).sorted()
-        var (replies, counted) = ([String: QueueReply](), addition)
+        var replies = [String: QueueReply]()
+        var counted = addition
         if !members.isEmpty {
             let inquiry = inquiry(about: asked, at: members, after: addition)
-            (replies, counted) = (await inquiry.replies.value, inquiry.addition)
+            replies = await inquiry.replies.value
+            counted = inquiry.addition
         }
         replies[name] = own.own
         let all = report(of: replies, asked: members + own.silent, view, only: names)

@@ -47,7 +47,8 @@ struct QueuesRoute: Sendable {
     }
 
     private func listDead(_ request: Request) async throws(Problem) -> Response {
-        let (queue, query) = (try request.queueName(), request.query)
+        let queue = try request.queueName()
+        let query = request.query
         try query.allow("after", "limit")
         let after = try query.single("after").map(Self.cursor)
         let limit = try query.jobLimit(standard: 100)

@@ -41,9 +41,11 @@ struct BatchRequest: Sendable {
         try Self.checkType(of: request)
         try request.query.allow("wait", "timeout", "durable", "ttl", "follow", "topic")
         let shared = try SendRequest(optionsIn: request.query)
-        (wait, timeout, durable) = (shared.wait, shared.timeout, shared.durable)
+        wait = shared.wait
+        timeout = shared.timeout
+        durable = shared.durable
         var isDurabilityKnown = !request.query.all("durable").isEmpty
-        var reader: BodyReader = BodyReader(lines: request.body)
+        var reader = BodyReader(lines: request.body)
         for (number, range) in JSONLines(request.body) {
             guard lines.count < BatchOrder.copyLimit else { throw .tooManyCopies }
             if lines.isEmpty {

@@ -64,8 +64,10 @@ package struct BatchRoute: Sendable {
         case .failure(.stopped), .failure(.cancelled): throw .nodeStopped
         case .success(let result):
             var body = BatchResultBody(messages: batch.lines.count)
-            (body.sent, body.delivered) = (result.sent, result.delivered)
-            (body.failed, body.pending) = (result.failed, result.pending)
+            body.sent = result.sent
+            body.delivered = result.delivered
+            body.failed = result.failed
+            body.pending = result.pending
             body.name(detours: result.detours)
             body.results = result.incomplete.map {
                 SentCopy.direct($0.delivery).body.inLine(batch.lines[$0.index].number)

@@ -16,7 +16,7 @@ import Synchronization
 /// Any thread may use it.
 package final class DeliveryTracker: Sendable {
     private let feed: Feed
-    private let messages: Mutex<SentMessageCache> = Mutex(SentMessageCache())
+    private let messages = Mutex(SentMessageCache())
 
     package init(feed: Feed) { self.feed = feed }
 

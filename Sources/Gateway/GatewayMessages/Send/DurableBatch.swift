@@ -23,9 +23,12 @@ struct DurableBatch: Sendable {
 
     /// Looks up the recipients of each line.
     init(_ request: BatchRequest, by access: NodeAccess) throws(Problem) {
-        (self.request, roster, routes) = (request, access.roster, access.node.routes)
+        self.request = request
+        roster = access.roster
+        routes = access.node.routes
         let snapshot = roster.soFar.snapshot
-        var (others, named): ([String]?, Set<String>) = (nil, [])
+        var others: [String]? = nil
+        var named: Set<String> = []
         var copies = 0
         posts.reserveCapacity(request.lines.count)
         for (line, message) in zip(request.lines, try request.messages(by: access)) {
@@ -58,7 +61,8 @@ struct DurableBatch: Sendable {
                 refused.contains(name) ? .refused : .waiting
             }
         }
-        (order.waitsUntil, order.isFollowed) = (begun + request.timeout, request.wait != nil)
+        order.waitsUntil = begun + request.timeout
+        order.isFollowed = request.wait != nil
         if let unknown = try await outbox.unknownMembers(among: order.recipients) {
             let first = posts.firstIndex { $0.recipients.contains(unknown[0]) } ?? 0
             throw roster.problem(withUnknown: unknown).inLine(request.lines[first].number)
@@ -115,7 +119,8 @@ struct DurableBatch: Sendable {
 extension MessageID {
     /// The id of one message of a durable batch: the batch's id, a dot, and the number of its line.
     static func ofLine(_ line: Int, inBatch id: String) -> String {
-        var (id, digits) = (id, String(line))
+        var id = id
+        var digits = String(line)
         // One allocation; interpolation would grow the text twice.
         return String(unsafeUninitializedCapacity: id.utf8.count + 1 + digits.utf8.count) { text in
             let dot: Int = id.withUTF8 { text.initialize(fromContentsOf: $0) }

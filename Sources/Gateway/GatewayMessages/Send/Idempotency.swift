@@ -29,7 +29,7 @@ package final class Idempotency: Sendable {
 
     private let store: IdempotencyStore
     /// The digests of the requests in progress, by their keys.
-    private let running: Mutex<[String: [UInt8]]> = Mutex([:])
+    private let running = Mutex<[String: [UInt8]]>([:])
     private let counts = Mutex(Counts())
 
     package init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
@@ -267,7 +267,8 @@ struct RequestKey: Sendable {
     /// `nil` if the request has no key.
     fileprivate init?(_ request: Request) throws(Problem) {
         guard let key = try IdempotencyKey(request.fields) else { return nil }
-        (text, digest) = (key.text, RequestDigest.of(request))
+        text = key.text
+        digest = RequestDigest.of(request)
     }
 }
 

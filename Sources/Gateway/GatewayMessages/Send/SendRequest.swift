@@ -54,7 +54,7 @@ struct SendRequest {
     }
 
     init(json body: [UInt8]) throws(Problem) {
-        var reader: BodyReader = try BodyReader(body)
+        var reader = try BodyReader(body)
         try read(from: &reader)
     }
 
@@ -65,7 +65,8 @@ struct SendRequest {
         var chosen: SendRecipients?
         while let field = try reader.nextField() {
             if case "to" = field {
-                (recipients, isAddressed) = (try reader.recipients("to"), true)
+                recipients = try reader.recipients("to")
+                isAddressed = true
                 continue
             }
             if try fields.read(field, from: &reader) { continue }

@@ -172,7 +172,9 @@ extension SendRoute {
         }
         let snapshot = access.roster.soFar.snapshot
         let recipients = order.recipients.durableNames(in: snapshot)
-        let (id, wait, timeout) = (MessageID.now(), message.wait, order.timeout)
+        let id = MessageID.now()
+        let wait = message.wait
+        let timeout = order.timeout
         let post = OutboxPost(
             order.payload,
             topic: message.topic,

@@ -158,10 +158,13 @@ enum SentCopy: Equatable, Sendable {
         switch self {
         case .direct(let delivery):
             let (seconds, attoseconds) = delivery.elapsed.components
-            (bytes, detour) = (delivery.bytes, delivery.detour)
+            bytes = delivery.bytes
+            detour = delivery.detour
             milliseconds = Double(seconds) * 1_000 + Double(attoseconds) / 1e15
         case .durable(_, _, let size, let time, let relay):
-            (bytes, milliseconds, detour) = (size, time, relay)
+            bytes = size
+            milliseconds = time
+            detour = relay
         }
         let failure = failure
         return RecipientResultBody(

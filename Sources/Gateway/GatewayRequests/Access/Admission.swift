@@ -201,7 +201,8 @@ package final class AccessPolicy: Sendable {
 
     fileprivate func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem?
     {
-        let (fields, names) = (request.fields, request.clientNames)
+        let fields = request.fields
+        let names = request.clientNames
         guard tokens.shown(in: fields.values(of: "Authorization"))?.queues.isEmpty == false else {
             return refusal(of: permission, to: fields, clientNames: names)
         }
@@ -276,7 +277,7 @@ package final class AccessControl: Sendable {
 
     /// A router without routes that applies the current policy, and words its errors as the API.
     package func makeRouter() -> Router {
-        var router: Router = Router()
+        var router = Router()
         router.admission = judge
         router.admissionVersion = version
         router.fieldChange = fieldChange

@@ -78,7 +78,8 @@ package struct WebOrigin: Hashable, Sendable, CustomStringConvertible {
         }
         let authority = text.dropFirst(scheme.utf8.count + 3)
         let parts = HostPort(authority: authority)
-        let (host, port) = (parts.host, parts.port)
+        let host = parts.host
+        let port = parts.port
         guard Self.isHost(host), !authority.hasSuffix(":") else { return nil }
         var origin = "\(scheme)://\(host)"
         if let port {

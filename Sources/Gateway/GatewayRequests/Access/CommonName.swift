@@ -14,7 +14,8 @@ enum CommonName: Equatable {
     case unreadable
 
     init(_ name: String) {
-        let (space, comma) = (UInt8(ascii: " "), UInt8(ascii: ","))
+        let space = UInt8(ascii: " ")
+        let comma = UInt8(ascii: ",")
         guard let start = name.utf8.firstIndex(of: space) else {
             let isPlain: Bool =
                 name != ClientCertificate.unreadableName

@@ -40,7 +40,7 @@ extension Problem {
     )
 
     /// The node has stopped while the request was in progress.
-    static let nodeStopping: Problem = Problem(
+    static let nodeStopping = Problem(
         .serviceUnavailable,
         "node-stopped",
         "The node has stopped before it could respond; the request may have been carried out."
@@ -107,7 +107,7 @@ extension Problem {
         retry: .possible
     )
 
-    package static let noOwnerWithTags: Problem = Problem(
+    package static let noOwnerWithTags = Problem(
         .serviceUnavailable,
         "no-live-member",
         "No live member has these tags, so the key has no owner.",

@@ -183,7 +183,7 @@ extension Problem {
     }
 
     /// As `foreignSite`, at a node that allows some origins.
-    static let unnamedOrigin: Problem = Problem(
+    static let unnamedOrigin = Problem(
         .forbidden,
         "foreign-origin",
         "This request from another site has no Origin to compare with --http-origin; give the "

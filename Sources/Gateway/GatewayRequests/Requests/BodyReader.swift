@@ -52,7 +52,7 @@ package struct BodyReader {
 
     /// Reads a body that is one JSON object with any members.
     package static func object(_ body: [UInt8], maximumDepth: Int) throws(Problem) -> JSONTree {
-        var reader: JSONReader = JSONReader(body, maximumDepth: maximumDepth)
+        var reader = JSONReader(body, maximumDepth: maximumDepth)
         reader.restart(in: try BodyText.json(in: body.indices, of: body))
         do throws(JSONError) {
             let tree = try JSONTree(in: &reader)

@@ -10,8 +10,8 @@ package final class ServerReference: Sendable {
         weak var server: Server?
     }
 
-    private let entries: Mutex<[Entry]> = Mutex([])
-    private let hasEndBegun: Atomic<Bool> = Atomic(false)
+    private let entries = Mutex<[Entry]>([])
+    private let hasEndBegun = Atomic<Bool>(false)
 
     package init() {}
 

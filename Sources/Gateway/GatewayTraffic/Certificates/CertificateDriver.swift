@@ -28,7 +28,7 @@ package final class CertificateDriver: Sendable {
         var nextSave: Int64? = 0
         var issued: UInt64 = 0
         var failed: UInt64 = 0
-        var facts: CertificateFacts = CertificateFacts()
+        var facts = CertificateFacts()
     }
 
     /// Orders at once, and as many requests for advice and tests.
@@ -63,8 +63,8 @@ package final class CertificateDriver: Sendable {
     private let version: String
     private let logger: Logger
     private let start: Instant = MonotonicClock.now
-    private let alarm: Alarm = Alarm()
-    private let progress: Mutex<Progress> = Mutex(Progress())
+    private let alarm = Alarm()
+    private let progress = Mutex(Progress())
 
     package init(
         _ access: NodeAccess,

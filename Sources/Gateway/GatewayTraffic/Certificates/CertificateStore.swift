@@ -86,7 +86,7 @@ final class CertificateStore: Sendable {
     private let accountPath: String
     private let logger: Logger
     /// A slow disk must not hold up the pool of tasks.
-    private let writer: LazyThread = LazyThread(name: "certificates")
+    private let writer = LazyThread(name: "certificates")
 
     init(in dataDirectory: String, logger: Logger) {
         folder = dataDirectory + "/certificates"

@@ -32,7 +32,7 @@ struct CertificateTable: Sendable {
     private(set) var settings: ACMESettings?
     private(set) var hosts: [String: Host] = [:]
     var reports: ReportExchange
-    var peers: GatewayPeers = GatewayPeers()
+    var peers = GatewayPeers()
     var account: CertificateStore.Account?
     /// Stands for the account in the answers to challenges.
     var thumbprint: String?

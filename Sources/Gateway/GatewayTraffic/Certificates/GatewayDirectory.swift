@@ -32,7 +32,7 @@ final class GatewayDirectory: Sendable {
     private let roster: Roster
     private let editor: MetadataEditor
     private let tag: String
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(_ roster: Roster, editor: MetadataEditor, run: UInt64) {
         self.roster = roster

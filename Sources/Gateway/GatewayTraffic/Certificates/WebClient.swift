@@ -13,18 +13,18 @@ import TLS
 final class WebClient: Sendable {
     struct Reply: Sendable {
         var status: Int = 0
-        var fields: HeaderFields = HeaderFields()
+        var fields = HeaderFields()
         var body: [UInt8] = []
     }
 
     /// How long the connections and addresses of a server are used again.
     private static let reuseTime: Duration = .seconds(60)
 
-    private let thread: UpstreamThread = UpstreamThread()
+    private let thread = UpstreamThread()
     private let agent: String
     private let trust: ServerTrust?
     private let timeout: Duration
-    private let recent: Mutex<(client: UpstreamClient, since: Instant)?> = Mutex(nil)
+    private let recent = Mutex<(client: UpstreamClient, since: Instant)?>(nil)
 
     init(version: String, trust: ServerTrust? = nil, timeout: Duration) {
         agent = "pingd/\(version)"
@@ -78,7 +78,7 @@ final class WebClient: Sendable {
 /// Makes a whole reply of the events of one request.
 private final class ReplyCollector: Sendable {
     private let server: String
-    private let reply: Mutex<WebClient.Reply> = Mutex(WebClient.Reply())
+    private let reply = Mutex(WebClient.Reply())
 
     init(of server: String) { self.server = server }
 

@@ -19,7 +19,9 @@ package final class DNSServer: Sendable {
     private let responder: DNSResponder
 
     private init(_ address: SocketAddress, _ thread: LoopRemote, _ responder: DNSResponder) {
-        (self.address, self.thread, self.responder) = (address, thread, responder)
+        self.address = address
+        self.thread = thread
+        self.responder = responder
     }
 
     package static func start(
@@ -87,8 +89,8 @@ final class DNSResponder: Sendable {
     ]
 
     private let zone: ClusterZone
-    private let source: Mutex<Source?> = Mutex(nil)
-    private let counts: Mutex<Counts> = Mutex(Counts())
+    private let source = Mutex<Source?>(nil)
+    private let counts = Mutex(Counts())
 
     init(_ zone: ClusterZone) { self.zone = zone }
 
@@ -163,7 +165,7 @@ extension ZoneDirectory {
 /// Converts the instances of a service when it is first asked for.
 private final class ListingCache: Sendable {
     private let catalog: ServiceCatalog
-    private let listings: Mutex<[ServiceName: ZoneDirectory.Listing]> = Mutex([:])
+    private let listings = Mutex<[ServiceName: ZoneDirectory.Listing]>([:])
 
     init(_ catalog: ServiceCatalog) { self.catalog = catalog }
 
@@ -191,7 +193,8 @@ extension ZoneDirectory.Instance {
     /// `nil` for an instance that only its member reaches.
     fileprivate init?(_ instance: ServiceInstance) {
         guard let (host, port) = instance.endpoint else { return nil }
-        let (member, weight): (String, Int) = (instance.member.name, instance.offer.weight)
+        let member: String = instance.member.name
+        let weight: Int = instance.offer.weight
         if let address = SocketAddress(literal: host, port: port)?.hostBytes {
             self.init(member: member, host: .address(address), port: port, weight: weight)
         } else if let name = DNSName(host: host) {

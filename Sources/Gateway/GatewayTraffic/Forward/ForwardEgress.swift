@@ -91,7 +91,8 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         guard member == nil else { return pump.ready(readiness) }
         if let error = pump.connectError() { return connect(after: .unreachable("\(error)")) }
         timer.take().map(loop.cancel)
-        (member, addresses) = (request.caller, [])
+        member = request.caller
+        addresses = []
         connections.watch(request.caller)
         ConnectReply.connected.send(by: call)
         pump.ready(readiness)

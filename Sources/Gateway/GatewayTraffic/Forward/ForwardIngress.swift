@@ -28,7 +28,7 @@ final class ForwardIngress: ForwardEnd {
     private let connections: ForwardedConnections
     private let key: Affinity?
     private var record: RequestRecord
-    private var history: AttemptHistory = AttemptHistory(.other, target: "")
+    private var history = AttemptHistory(.other, target: "")
     private var current: (attempt: ServiceTraffic.Attempt, call: CallHandle)?
     private var place: StreamPlace?
     private var pump: StreamPump?
@@ -47,7 +47,9 @@ final class ForwardIngress: ForwardEnd {
         _ forwarder: Forwarder,
         among connections: ForwardedConnections
     ) {
-        (self.forward, self.forwarder, self.connections) = (forward, forwarder, connections)
+        self.forward = forward
+        self.forwarder = forwarder
+        self.connections = connections
         handle = ForwardHandle(remote: connections.loop.remote)
         key = forwarder.traffic.affinity(of: client, forwardedTo: forward.service)
         record = RequestRecord(.connection(from: client))
@@ -110,14 +112,16 @@ final class ForwardIngress: ForwardEnd {
     private func callMember(_ attempt: ServiceTraffic.Attempt, _ listener: @escaping CallListener)
         -> CallHandle
     {
-        var order: CallOrder = CallOrder(
+        var order = CallOrder(
             attempt.member,
             PeerMethod.connect.rawValue,
             body: ServiceCall.body(for: attempt.service, attempt.instance.id, []),
             isStreamed: true,
             timeout: nil
         )
-        (order.failsFast, order.needsRoute, order.share) = (true, true, attempt.service.text)
+        order.failsFast = true
+        order.needsRoute = true
+        order.share = attempt.service.text
         return forwarder.access.node.call(order, listener)
     }
 
@@ -183,7 +187,7 @@ final class ForwardIngress: ForwardEnd {
         traffic.responded(attempt, to: history.target, status: 200)
         place?.becomeEndless()
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
-        var reader: PostgresCancelReader = PostgresCancelReader()
+        var reader = PostgresCancelReader()
         pump?.observer = { [weak self] bytes in
             let result: PostgresCancelReader.Result = reader.read(bytes)
             if case .request(let request) = result {
@@ -241,7 +245,8 @@ final class ForwardIngress: ForwardEnd {
 
     private func close() {
         guard connections.remove(handle) else { return }
-        (record.bytesIn, record.bytesOut) = (pump?.bytesRead ?? 0, pump?.bytesWritten ?? 0)
+        record.bytesIn = pump?.bytesRead ?? 0
+        record.bytesOut = pump?.bytesWritten ?? 0
         pump.take()?.stop()
         forwarder.monitor.note(record)
     }

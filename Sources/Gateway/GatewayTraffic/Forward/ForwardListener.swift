@@ -10,7 +10,8 @@ package struct Forward: Hashable, Sendable {
     package let service: ServiceName
 
     package init(_ address: SocketAddress, to service: ServiceName) {
-        (self.address, self.service) = (address, service)
+        self.address = address
+        self.service = service
     }
 }
 
@@ -47,8 +48,10 @@ final class ForwardListener: ReadinessHandler {
         _ forwarder: Forwarder,
         among connections: ForwardedConnections
     ) {
-        (self.forward, self.socket) = (forward, socket)
-        (self.forwarder, self.connections) = (forwarder, connections)
+        self.forward = forward
+        self.socket = socket
+        self.forwarder = forwarder
+        self.connections = connections
         listen()
     }
 

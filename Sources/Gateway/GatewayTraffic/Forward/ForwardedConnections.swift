@@ -21,7 +21,7 @@ protocol ForwardEnd: ReadinessHandler {
 
 /// Reaches one `ForwardEnd` from any thread, for as long as it is open.
 struct ForwardHandle: Sendable {
-    private static let last: Atomic<UInt64> = Atomic(0)
+    private static let last = Atomic<UInt64>(0)
 
     let number: UInt64 = last.add(1, ordering: .relaxed).newValue
     let remote: LoopRemote

@@ -27,14 +27,18 @@ package final class Forwarder: Sendable {
     let start: Instant = MonotonicClock.now
     let services: LocalServices
     private let logger: Logger
-    private let refusals: RepeatedWarning = RepeatedWarning()
-    private let plan: Mutex<Plan> = Mutex(Plan())
+    private let refusals = RepeatedWarning()
+    private let plan = Mutex(Plan())
 
     /// Shares the balancers, limits and counts of `relay`.
     package init(beside relay: RequestRelay, logger: Logger) {
-        (access, traffic, streams) = (relay.access, relay.traffic, relay.streams)
-        (monitor, counts) = (relay.monitor, relay.counts)
-        (self.services, self.logger) = (relay.services, logger)
+        access = relay.access
+        traffic = relay.traffic
+        streams = relay.streams
+        monitor = relay.monitor
+        counts = relay.counts
+        self.services = relay.services
+        self.logger = logger
     }
 
     private func onEachLoop(_ job: @escaping @Sendable (ForwardedConnections) -> Void) {
@@ -60,7 +64,7 @@ package final class Forwarder: Sendable {
     /// Binds the addresses that are new; nothing else changes yet.
     package func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
         let present: Plan = plan.withLock { $0 }
-        var next: Plan = Plan()
+        var next = Plan()
         for forward in forwards {
             next.sockets[forward] =
                 present.sockets.first { $0.key.address == forward.address }?

@@ -44,7 +44,8 @@ struct HTTP2Farewell {
         var index: Int = 0
         while !isOver {
             let skipped: Int = min(payloadLeft, bytes.count - index)
-            (index, payloadLeft) = (index + skipped, payloadLeft - skipped)
+            index = index + skipped
+            payloadLeft = payloadLeft - skipped
             if isWanted, matched == Self.preface.count, isBetweenFrames {
                 isOver = true
                 return index

@@ -80,7 +80,7 @@ struct PostgresCancel: Sendable {
     }
 
     private func send(to instance: InstanceKey, through access: NodeAccess) async {
-        let order: CallOrder = CallOrder(
+        let order = CallOrder(
             instance.member,
             PeerMethod.connect.rawValue,
             body: ServiceCall.body(for: original.service, instance.id, []),

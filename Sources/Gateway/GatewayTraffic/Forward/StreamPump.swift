@@ -35,7 +35,7 @@ final class StreamPump {
     /// `nil` before `start`, and after the end.
     private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
     private var hasFailed: Bool = false
-    private var farewell: HTTP2Farewell = HTTP2Farewell()
+    private var farewell = HTTP2Farewell()
     /// The pump at the other end of the call, if that is on this loop.
     private weak var peer: StreamPump?
     /// Whether the last read was large enough for a splice to pay.
@@ -215,7 +215,8 @@ final class StreamPump {
 
     private func fail() {
         guard !hasFailed else { return }
-        (hasFailed, isReadable) = (true, true)
+        hasFailed = true
+        isReadable = true
         if call != nil { endAfterLastBytes() }
     }
 

@@ -34,7 +34,7 @@ final class Application: Sendable {
     }
 
     private struct State: Sendable {
-        var users: Slots<User> = Slots()
+        var users = Slots<User>()
         /// The users whose response has no end of its own, by their slot.
         var streams: [Int: User] = [:]
         var lastResponse: Instant = MonotonicClock.now
@@ -49,7 +49,7 @@ final class Application: Sendable {
     let speaksHTTP: Bool
     private let connectionLimit: Int
     private let report: @Sendable (Application, Event) -> Void
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
     private let stopping = Atomic<Bool>(false)
 
     init(
@@ -57,8 +57,10 @@ final class Application: Sendable {
         _ backend: ProxyBackend,
         report: @escaping @Sendable (Application, Event) -> Void
     ) {
-        (self.backend, self.report) = (backend, report)
-        (place, speaksHTTP) = (ApplicationPlace(definition.address), definition.speaksHTTP)
+        self.backend = backend
+        self.report = report
+        place = ApplicationPlace(definition.address)
+        speaksHTTP = definition.speaksHTTP
         connectionLimit = definition.connections ?? .max
     }
 

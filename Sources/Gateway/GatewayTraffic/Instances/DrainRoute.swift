@@ -21,7 +21,8 @@ package struct DrainRoute: Sendable {
     let services: LocalServices
 
     package init(roster: Roster, services: LocalServices) {
-        (self.roster, self.services) = (roster, services)
+        self.roster = roster
+        self.services = services
     }
 
     package func add(to router: inout Router) {
@@ -101,7 +102,7 @@ package struct DrainRoute: Sendable {
             guard let shown = left.first(where: { !isDone($0, table) }) ?? left.first else {
                 throw .noSuchInstance(names[0].id.text, of: names[0].service.text)
             }
-            var body: DrainBody = DrainBody(
+            var body = DrainBody(
                 service: shown.name.service.text,
                 instance: try services.body(of: shown, roster),
                 open: table.open(at: left)

@@ -65,7 +65,9 @@ final class HealthCheck: Sendable {
         startupStatuses: ClosedRange<Int>?,
         report: @escaping @Sendable (HealthCheck, CheckResult) -> Void
     ) {
-        (self.instance, self.client, self.report) = (instance, client, report)
+        self.instance = instance
+        self.client = client
+        self.report = report
         let asksOnce: Bool = instance.speaksHTTP && instance.check.path == nil
         let tcp = TCPCheck(timeout: instance.check.timeout)
         state = Mutex(State(startupStatuses: asksOnce ? startupStatuses : nil, tcp: tcp))
@@ -80,7 +82,8 @@ final class HealthCheck: Sendable {
 
     private func begin() {
         let present: State = state.withLock { state in
-            (state.round, state.hasResult) = (state.round + 1, false)
+            state.round = state.round + 1
+            state.hasResult = false
             return state
         }
         present.request?.cancel()
@@ -165,7 +168,7 @@ final class HealthCheck: Sendable {
         case .connected: return .passed(byRedirect: false)
         case .failed(let error): return CheckResult(error)
         case .responded(let status):
-            let code: Int = Int(status.code)
+            let code = Int(status.code)
             let passes: Bool = statuses?.contains { $0.contains(code) } ?? (code < 400)
             return passes
                 ? .passed(byRedirect: statuses == nil && code >= 300) : CheckResult(.status(code))

@@ -18,10 +18,12 @@ package struct InstanceDefinition: Equatable, Sendable {
     var tags: [String] = []
     /// Most connections to the application; `nil` for no limit of its own.
     var connections: Int?
-    var check: CheckDefinition = CheckDefinition()
+    var check = CheckDefinition()
 
     init(_ name: ServiceName, at address: UpstreamAddress, speaksHTTP: Bool = true) {
-        (self.name, self.address, self.speaksHTTP) = (name, address, speaksHTTP)
+        self.name = name
+        self.address = address
+        self.speaksHTTP = speaksHTTP
     }
 
     package init(_ name: ServiceName, at text: String) throws(DefinitionError) {
@@ -64,14 +66,16 @@ package struct InstanceDefinition: Equatable, Sendable {
     func offer(_ state: ServiceState, since: Int64, isAlone: Bool, gossipHost: String?)
         -> ServiceOffer
     {
-        var offer: ServiceOffer = ServiceOffer(
+        var offer = ServiceOffer(
             name,
             scheme: !speaksHTTP ? .tcp : address.isSecure ? .https : .http,
             endpoint: endpoint(gossipHost: gossipHost),
             state: state,
             sinceUnixSeconds: since
         )
-        (offer.id, offer.weight, offer.tags) = (isAlone && id == .standard ? nil : id, weight, tags)
+        offer.id = isAlone && id == .standard ? nil : id
+        offer.weight = weight
+        offer.tags = tags
         return offer
     }
 

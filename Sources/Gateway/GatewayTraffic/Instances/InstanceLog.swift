@@ -80,7 +80,7 @@ final class RepeatedWarning: Sendable {
     /// Different subjects in one period.
     private static let limit: Int = 64
 
-    private let logged: Mutex<(subjects: Set<String>, until: Instant)> = Mutex(([], .origin))
+    private let logged = Mutex<(subjects: Set<String>, until: Instant)>(([], .origin))
 
     func isDue(_ subject: String) -> Bool {
         let now: Instant = MonotonicClock.now

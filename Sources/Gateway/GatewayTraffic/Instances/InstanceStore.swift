@@ -13,11 +13,11 @@ package final class InstanceStore: Sendable {
     private let journal: JournalStore
     /// The rows as they are once all writes have succeeded.
     private let rows: Mutex<[InstanceName: StoredInstance]>
-    private let openWrites: Atomic<Int> = Atomic(0)
+    private let openWrites = Atomic<Int>(0)
     /// Whether a write has failed, so that the next one replaces all rows.
-    private let isBehind: Atomic<Bool> = Atomic(false)
+    private let isBehind = Atomic<Bool>(false)
     /// The instances that have had a drain in `rows` since the journal was current.
-    private let lateDrains: Mutex<Set<InstanceName>> = Mutex([])
+    private let lateDrains = Mutex<Set<InstanceName>>([])
 
     package init(_ journal: JournalStore) async throws(JournalError) {
         var found: [InstanceName: StoredInstance] = [:]
@@ -53,7 +53,7 @@ package final class InstanceStore: Sendable {
         for (name, row) in stored where !row.isLoss {
             do throws(Problem) {
                 for body in [row.registration, row.nextRegistration].compactMap(\.self) {
-                    let registration: Registration = try Registration(
+                    let registration = try Registration(
                         body,
                         of: name,
                         defaults: factory.settings.defaults
@@ -126,7 +126,7 @@ package final class InstanceStore: Sendable {
     }
 
     private static func row(of instance: LocalInstance) -> StoredInstance? {
-        var row: StoredInstance = StoredInstance(
+        var row = StoredInstance(
             service: instance.name.service.text,
             id: instance.name.id.text
         )
@@ -135,7 +135,8 @@ package final class InstanceStore: Sendable {
         guard instance.latest.registration != nil, instance.drain != .removed else {
             return row.isDrained || row.replacedBy != nil ? row : nil
         }
-        (row.number, row.isReplacing) = (instance.number, instance.isReplacing)
+        row.number = instance.number
+        row.isReplacing = instance.isReplacing
         row.registration = instance.serving.registration?.body
         row.nextRegistration = instance.next?.registration?.body
         return row

@@ -11,7 +11,7 @@ struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
     /// What requests need of `services`; a change of a service removes its entry.
     private var choices: [ServiceName: InstanceChoice] = [:]
-    var expired: ExpiredInstances = ExpiredInstances()
+    var expired = ExpiredInstances()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
@@ -103,7 +103,7 @@ struct InstanceTable: Sendable {
         let definitions: [InstanceDefinition] =
             settings.definitions
             + (settings.upstream.map { [InstanceDefinition(.upstream, at: $0)] } ?? [])
-        let wanted: Set<InstanceName> = Set(definitions.map(InstanceName.init))
+        let wanted = Set<InstanceName>(definitions.map(InstanceName.init))
         var outgoing: [ServiceName: [LocalInstance]] = [:]
         for instance in all where instance.drain != .removed && !wanted.contains(instance.name) {
             if !instance.isRegistered {
@@ -114,7 +114,7 @@ struct InstanceTable: Sendable {
                 remove(instance.name, streamsEnd: nil)
             }
         }
-        let succeeded: Set<ServiceName> = Set(wanted.filter { self[$0] == nil }.map(\.service))
+        let succeeded = Set<ServiceName>(wanted.filter { self[$0] == nil }.map(\.service))
         for definition in definitions {
             try define(definition, nil, after: outgoing[definition.name] ?? [], factory)
         }
@@ -132,7 +132,7 @@ struct InstanceTable: Sendable {
     mutating func register(_ registration: Registration, _ factory: TargetFactory, at now: Instant)
         throws(Problem)
     {
-        let name: InstanceName = InstanceName(registration.definition)
+        let name = InstanceName(registration.definition)
         let former: LocalInstance? = self[name].flatMap { $0.drain == .removed ? nil : $0 }
         guard former?.isRegistered != false else { throw .instanceOfSettings(name) }
         try factory.settings.checkRegistration(of: registration.definition)
@@ -156,7 +156,7 @@ struct InstanceTable: Sendable {
         after outgoing: [LocalInstance],
         _ factory: TargetFactory
     ) throws(Problem) {
-        let name: InstanceName = InstanceName(definition)
+        let name = InstanceName(definition)
         guard var instance = self[name] else {
             let target: InstanceTarget = try factory.target(
                 definition,
@@ -177,7 +177,9 @@ struct InstanceTable: Sendable {
         try instance.redefine(definition, registration, factory)
         instance.isOutgoing = false
         if registration == nil {
-            (instance.number, instance.expiry, instance.isReplacing) = (0, nil, false)
+            instance.number = 0
+            instance.expiry = nil
+            instance.isReplacing = false
         }
         self[name] = instance
         if returns { try resume(name, factory) }
@@ -189,13 +191,16 @@ struct InstanceTable: Sendable {
         instance.switchAddress(at: MonotonicClock.now)
         if instance.drain != nil { instance.serving.health = CheckedHealth() }
         try factory.recheck(&instance.serving)
-        (instance.drain, instance.streamsEnd) = (nil, nil)
+        instance.drain = nil
+        instance.streamsEnd = nil
         self[name] = instance
     }
 
     mutating func remove(_ name: InstanceName, streamsEnd: Instant?) {
         guard var instance = self[name] else { return }
-        (instance.drain, instance.next, instance.expiry) = (.removed, nil, nil)
+        instance.drain = .removed
+        instance.next = nil
+        instance.expiry = nil
         instance.streamsEnd = [instance.streamsEnd, streamsEnd].compactMap(\.self).min()
         instance.serving.check = nil
         self[name] = instance
@@ -245,7 +250,8 @@ struct InstanceTable: Sendable {
         let limit: UInt64 = instance.serving.registration?.replaces == true ? instance.number : 1
         for var older in instances(of: instance.name.service)
         where older.number < limit && older.drain != .removed && older.replacedBy == nil {
-            (older.drain, older.isReplacing) = (.replaced(by: instance.name.id), false)
+            older.drain = .replaced(by: instance.name.id)
+            older.isReplacing = false
             older.streamsEnd = instance.serving.registration.map { now + $0.streamTime }
             self[older.name] = older
         }

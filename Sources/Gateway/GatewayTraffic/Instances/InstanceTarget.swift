@@ -15,7 +15,7 @@ struct InstanceTarget: Sendable {
     fileprivate(set) var application: Application
     /// `nil` for `--upstream` while it serves.
     var check: HealthCheck?
-    var health: CheckedHealth = CheckedHealth()
+    var health = CheckedHealth()
     /// The last result of `check`.
     fileprivate(set) var result: CheckResult?
     /// Failed checks before this time only mean that the application is still starting.
@@ -63,7 +63,7 @@ struct TargetFactory: Sendable {
     func target(_ definition: InstanceDefinition, _ registration: Registration?, isSuccessor: Bool)
         throws(Problem) -> InstanceTarget
     {
-        var target: InstanceTarget = InstanceTarget(
+        var target = InstanceTarget(
             definition: definition,
             registration: registration,
             application: try application(definition)
@@ -96,7 +96,7 @@ struct TargetFactory: Sendable {
         var checked: ProxyBackend = target.application.backend
         if let address = definition.check.address { checked = try backend(address, of: definition) }
         let isUnproven: Bool = target.registration != nil && target.health.state != .healthy
-        let name: InstanceName = InstanceName(definition)
+        let name = InstanceName(definition)
         target.result = nil
         target.check = checked.upstream.map { client in
             HealthCheck(
@@ -108,7 +108,7 @@ struct TargetFactory: Sendable {
     }
 
     private func application(_ definition: InstanceDefinition) throws(Problem) -> Application {
-        let name: InstanceName = InstanceName(definition)
+        let name = InstanceName(definition)
         return Application(definition, try backend(definition.address, of: definition)) {
             [whenReported] in
             whenReported(name, $0, $1)
@@ -118,13 +118,14 @@ struct TargetFactory: Sendable {
     private func backend(_ address: UpstreamAddress, of definition: InstanceDefinition)
         throws(Problem) -> ProxyBackend
     {
-        var client: UpstreamSettings = UpstreamSettings(address)
+        var client = UpstreamSettings(address)
         client.trust = settings.trust
         // Unless the operator asks for it, no request waits behind streams; `StreamLimit` refuses.
         client.connections = definition.connections ?? .max
         if definition.name != .upstream {
             // The caller's node repeats the requests to a service.
-            (client.retries, client.destination) = (false, settings.destination(of: address))
+            client.retries = false
+            client.destination = settings.destination(of: address)
         }
         do { return try proxy.serving(client) } catch { throw .serviceNotStarted(definition.name) }
     }

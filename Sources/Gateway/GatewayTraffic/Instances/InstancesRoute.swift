@@ -16,7 +16,8 @@ package struct InstancesRoute: Sendable {
     let services: LocalServices
 
     package init(roster: Roster, services: LocalServices) {
-        (self.roster, self.services) = (roster, services)
+        self.roster = roster
+        self.services = services
     }
 
     package func add(to router: inout Router) {
@@ -78,9 +79,9 @@ package struct InstancesRoute: Sendable {
             await services.tellMembers()
             var after: OwnInstanceBody = before
             after.stored = await services.store?.flush(within: Deadline.storeTimeout) == true
-            (after.open, after.settled, after.expires) = (
-                services.table[name]?.open ?? 0, false, nil
-            )
+            after.open = services.table[name]?.open ?? 0
+            after.settled = false
+            after.expires = nil
             after.instance.health = ServiceInstance.Health.draining.rawValue
             after.instance.reason = "The instance was removed."
             return Response(json: after)
@@ -112,19 +113,17 @@ package struct InstancesRoute: Sendable {
         guard let instance = table[name] else {
             throw .noSuchInstance(name.id.text, of: name.service.text)
         }
-        var body: OwnInstanceBody = OwnInstanceBody(
+        var body = OwnInstanceBody(
             service: name.service.text,
             instance: try services.body(of: instance, roster),
             target: instance.serving.definition.url,
             source: instance.isRegistered ? "registration" : "settings",
             open: instance.open
         )
-        (body.settled, body.stored) = (
-            table.isSettled(name), instance.isRegistered && isStored == true
-        )
-        (body.nextTarget, body.checkFailure) = (
-            instance.next?.definition.url, instance.latest.failure
-        )
+        body.settled = table.isSettled(name)
+        body.stored = instance.isRegistered && isStored == true
+        body.nextTarget = instance.next?.definition.url
+        body.checkFailure = instance.latest.failure
         body.replacedBy = instance.replacedBy?.text
         body.expires = instance.expiry.map {
             let left: Int64 = ($0 - MonotonicClock.now).nanoseconds / 1_000_000

@@ -7,7 +7,7 @@ import ServiceRouting
 
 /// Names one instance of this node.
 struct InstanceName: Hashable, Sendable {
-    static let upstream: InstanceName = InstanceName(.upstream, .standard)
+    static let upstream = InstanceName(.upstream, .standard)
 
     let service: ServiceName
     let id: InstanceID
@@ -50,7 +50,8 @@ struct LocalInstance: Sendable {
     private var sinceUnixSeconds: Int64 = WallClock.microseconds / 1_000_000
 
     init(_ serving: InstanceTarget, number: UInt64) {
-        (self.serving, self.number) = (serving, number)
+        self.serving = serving
+        self.number = number
     }
 
     var name: InstanceName { InstanceName(serving.definition) }
@@ -102,7 +103,8 @@ struct LocalInstance: Sendable {
         let isNeeded: Bool = works && drain != .removed && replacedBy == nil
         guard let pending = next, pending.isConfirmed || !isNeeded else { return }
         retire(serving.application, streamsEnd: pending.registration.map { now + $0.streamTime })
-        (serving, next) = (pending, nil)
+        serving = pending
+        next = nil
         if name == .upstream { serving.check = nil }
         // Balancers forget the errors of the former address only for another value.
         sinceUnixSeconds = max(sinceUnixSeconds + 1, WallClock.microseconds / 1_000_000)

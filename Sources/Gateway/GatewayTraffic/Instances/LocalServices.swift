@@ -18,7 +18,7 @@ package final class LocalServices: Sendable {
     private struct State: Sendable {
         /// `nil` until the first settings have come.
         var settings: ServiceSettings?
-        var table: InstanceTable = InstanceTable()
+        var table = InstanceTable()
         /// `nil` while the node has rules, and does not know its instances yet.
         var access: ServiceAccess? = ServiceAccess()
         /// The services in the last warning about rules without an instance.
@@ -31,16 +31,16 @@ package final class LocalServices: Sendable {
 
     /// `nil` without a journal.
     let store: InstanceStore?
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
     private let announcer: ServiceAnnouncer
     /// Gives its limits and counts to the instances; `nil` for a node that relays no requests.
     let proxy: ProxyBackend?
     private let roster: Roster
     private let logger: Logger
-    private let alarm: Alarm = Alarm()
-    private let tagAlarm: Alarm = Alarm()
-    private let hasTagRules: Atomic<Bool> = Atomic(false)
-    private let denials: RepeatedWarning = RepeatedWarning()
+    private let alarm = Alarm()
+    private let tagAlarm = Alarm()
+    private let hasTagRules = Atomic<Bool>(false)
+    private let denials = RepeatedWarning()
 
     /// With `awaitsRules`, nothing is relayed before the first settings.
     package init(
@@ -51,12 +51,16 @@ package final class LocalServices: Sendable {
         awaitsRules: Bool,
         logger: Logger
     ) {
-        (self.announcer, self.proxy, self.store, self.logger) = (announcer, proxy, store, logger)
+        self.announcer = announcer
+        self.proxy = proxy
+        self.store = store
+        self.logger = logger
         self.roster = roster
         if awaitsRules { state.withLock { $0.access = nil } }
         // Members may call the upstream before the settings come; those report a failure.
-        var first: ServiceSettings = ServiceSettings()
-        (first.upstream, first.trust) = (proxy?.settings.upstream, proxy?.settings.trust)
+        var first = ServiceSettings()
+        first.upstream = proxy?.settings.upstream
+        first.trust = proxy?.settings.trust
         guard let factory = factory(first) else { return }
         state.withLock { try? $0.table.adopt(factory) }
     }
@@ -134,9 +138,8 @@ package final class LocalServices: Sendable {
 
     /// Registers an instance, or renews it; returns whether it is new.
     func register(_ registration: Registration) throws(Problem) -> Bool {
-        let (name, now): (InstanceName, Instant) = (
-            InstanceName(registration.definition), MonotonicClock.now
-        )
+        let name = InstanceName(registration.definition)
+        let now: Instant = MonotonicClock.now
         let isRenewal: Bool = state.withLock { state in
             guard let time = registration.timeToLive, state.table[name]?.expiry != nil,
                 state.table[name]?.latest.registration?.body == registration.body
@@ -212,7 +215,9 @@ package final class LocalServices: Sendable {
         if offers != state.announced { try announcer.announce(offers) }
         InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
         store?.save(table)
-        (state.table, state.announced, state.settings) = (table, offers, settings)
+        state.table = table
+        state.announced = offers
+        state.settings = settings
         apply(settings.rules, &state)
         for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
         // An overtaken alarm sleeps on, so distant ones would pile up.
@@ -342,11 +347,11 @@ package final class LocalServices: Sendable {
     }
 
     private func apply(_ rules: [ServiceName: MemberRule], _ state: inout State) {
-        let access: ServiceAccess = ServiceAccess(rules, for: state.table)
+        let access = ServiceAccess(rules, for: state.table)
         hasTagRules.store(rules.values.contains(where: \.hasTags), ordering: .relaxed)
         if exchange(&state.access, with: access) != access { endDeniedRequests(state) }
         let (unused, open): ([String], [String]) = access.mismatch(in: state.table) ?? ([], [])
-        let names: Set<String> = Set(unused + open)
+        let names = Set<String>(unused + open)
         guard !names.isSubset(of: exchange(&state.mismatched, with: names)) else { return }
         logger.warning(
             "a rule of --service-allow has no instance, and other services are open to all",

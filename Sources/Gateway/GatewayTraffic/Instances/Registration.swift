@@ -28,8 +28,9 @@ struct Registration: Sendable {
     init(_ body: [UInt8], of name: InstanceName, defaults: [InstanceOption: String]) throws(Problem)
     {
         guard body.count <= Self.limitBytes else { throw .payloadTooLarge(limit: Self.limitBytes) }
-        var reader: BodyReader = try BodyReader(body)
-        var (address, tags): (String?, [String]) = (nil, [])
+        var reader = try BodyReader(body)
+        var address: String? = nil
+        var tags: [String] = []
         var options: [InstanceOption: String] = defaults
         while let field = try reader.nextName() {
             switch (field, InstanceOption(rawValue: field)) {
@@ -59,7 +60,8 @@ struct Registration: Sendable {
                 reason: "The field address is missing; write it like http://127.0.0.1:3000."
             )
         }
-        (self.body, definition) = (body, try Self.definition(name, at: address, tags, options))
+        self.body = body
+        definition = try Self.definition(name, at: address, tags, options)
     }
 
     /// Reads the field or the parameter `endStreams`.
@@ -78,7 +80,8 @@ struct Registration: Sendable {
         do throws(DefinitionError) {
             definition = try InstanceDefinition(name.service, at: address)
             field = "tags"
-            (definition.id, definition.tags) = (name.id, try InstanceOption.tags(tags))
+            definition.id = name.id
+            definition.tags = try InstanceOption.tags(tags)
             for option in InstanceOption.allCases {
                 field = option.rawValue
                 if let text = options[option] { try option.set(text, in: &definition) }
@@ -122,7 +125,7 @@ extension Problem {
         return Problem(.notFound, "unknown-instance", detail)
     }
 
-    static let instancesNotStored: Problem = Problem(
+    static let instancesNotStored = Problem(
         .serviceUnavailable,
         "instances-not-stored",
         "The change applies, but the journal has not stored it, so a restart would undo it; check "

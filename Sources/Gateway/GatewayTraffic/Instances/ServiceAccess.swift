@@ -58,7 +58,7 @@ struct ServiceAccess: Equatable, Sendable {
     func mismatch(in table: InstanceTable) -> (unused: [String], open: [String])? {
         let unused: [ServiceName] = rules.keys.filter { !table.has($0) }
         guard !unused.isEmpty else { return nil }
-        let open: Set<ServiceName> = Set(
+        let open = Set<ServiceName>(
             table.all.filter(\.serving.definition.speaksHTTP).map(\.name.service)
         ).subtracting(rules.keys).subtracting([.upstream])
         return open.isEmpty ? nil : (unused.sorted().map(\.text), open.sorted().map(\.text))

@@ -12,7 +12,7 @@ import ServiceRouting
 struct ServiceCall {
     /// An instance, or without `id` any instance of a service.
     struct Target: Sendable {
-        static let upstream: Target = Target(service: .upstream, id: nil)
+        static let upstream = Target(service: .upstream, id: nil)
 
         let service: ServiceName
         let id: InstanceID?

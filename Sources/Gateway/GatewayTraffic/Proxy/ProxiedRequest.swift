@@ -61,7 +61,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     /// Bytes that the client was asked for and has not sent.
     private var wanted: Int
     private var reply: Reply = .awaited
-    private var download: Download = Download()
+    private var download = Download()
 
     /// `wanted` are the bytes that the client may send unasked.
     init(

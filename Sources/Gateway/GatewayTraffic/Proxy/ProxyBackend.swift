@@ -56,16 +56,23 @@ package final class ProxyBackend: Sendable {
 
     /// `name` is this node's.
     package init(_ settings: ProxySettings, of name: String) {
-        (self.settings, self.name) = (settings, name)
+        self.settings = settings
+        self.name = name
         via = "1.1 \(ViaName.token(of: name))"
-        (authority, upstream) = ("", nil)
+        authority = ""
+        upstream = nil
         (thread, counts, streams) = (UpstreamThread(), ProxyCounts(), StreamLimit())
     }
 
     private init(_ node: ProxyBackend, for upstream: UpstreamClient) {
-        (settings, name, via) = (node.settings, node.name, node.via)
-        (authority, self.upstream) = (upstream.address.authority, upstream)
-        (thread, counts, streams) = (node.thread, node.counts, node.streams)
+        settings = node.settings
+        name = node.name
+        via = node.via
+        authority = upstream.address.authority
+        self.upstream = upstream
+        thread = node.thread
+        counts = node.counts
+        streams = node.streams
     }
 
     /// Makes the backend of an application, with the node's limits, thread and counts.
@@ -193,13 +200,13 @@ package final class ProxyCounts: Sendable {
     /// Requests that were not, because the budget was used up.
     let retriesDenied = Number()
     /// Requests and connections of members that `--service-allow` excludes.
-    let denied: Number = Number()
+    let denied = Number()
     /// Connections of clients to forwards.
-    let forwards: Number = Number()
+    let forwards = Number()
     /// Those that reached no instance.
-    let forwardsRefused: Number = Number()
+    let forwardsRefused = Number()
     /// Connections of members to `tcp://` services.
-    let forwardsServed: Number = Number()
+    let forwardsServed = Number()
 
     package init() {}
 

@@ -36,7 +36,10 @@ package struct ProxyRoute: Sendable {
         heads: ProxyHead,
         takesTokens: @escaping @Sendable () -> Bool
     ) {
-        (self.scope, self.relay, self.heads, self.takesTokens) = (scope, relay, heads, takesTokens)
+        self.scope = scope
+        self.relay = relay
+        self.heads = heads
+        self.takesTokens = takesTokens
     }
 
     /// `hosts` says which hosts name services.
@@ -63,7 +66,7 @@ package struct ProxyRoute: Sendable {
             do throws(Problem) {
                 return try begin(request, client)
             } catch {
-                let record: RequestRecord = RequestRecord(.request(request))
+                let record = RequestRecord(.request(request))
                 return relay.refuse(record, error, with: error.response)
             }
         }
@@ -105,7 +108,7 @@ package struct ProxyRoute: Sendable {
     }
 
     private func front(_ request: Request, below segments: Int) -> ProxyFront {
-        let target: ApplicationTarget = ApplicationTarget(request, below: segments)
+        let target = ApplicationTarget(request, below: segments)
         return ProxyFront(heads: heads, target: target, hidesToken: takesTokens())
     }
 

@@ -84,7 +84,9 @@ package final class RequestRelay: Sendable {
         timeout: Duration,
         logger: Logger
     ) {
-        (self.access, self.traffic, self.streams) = (access, traffic, streams)
+        self.access = access
+        self.traffic = traffic
+        self.streams = streams
         self.timeout = timeout
         disk = SpoolDisk(logger: logger)
         uploads = HeldUpload.Budget(disk: disk)
@@ -100,11 +102,11 @@ package final class RequestRelay: Sendable {
         to destination: Destination,
         for site: SiteKey? = nil
     ) -> StreamedReply {
-        var record: RequestRecord = RequestRecord(.request(request))
+        var record = RequestRecord(.request(request))
         record.site = site
         record.forwardedClient = front.forwardedClient
         if case .service(let name) = destination { record.service = name }
-        let hops: ForwardLimit = ForwardLimit(request, hops: hops(to: destination))
+        let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {
             var head: RelayedRequest = try front.head(of: request)
@@ -118,7 +120,7 @@ package final class RequestRelay: Sendable {
             }
             let collects: Bool = front.buffersBodies && uploads.collects(head)
             if collects { head.expectsContinue = false }
-            let order: Order = Order(
+            let order = Order(
                 head: head,
                 clientFields: request.fields,
                 key: front.key(of: request),
@@ -147,7 +149,8 @@ package final class RequestRelay: Sendable {
     private func begin(_ order: Order, _ record: RequestRecord, after upload: HeldUpload.Outcome)
         -> (any StreamedListener)?
     {
-        var (order, record): (Order, RequestRecord) = (order, record)
+        var order: Order = order
+        var record: RequestRecord = record
         switch upload {
         case .abandoned(let bytes):
             record.error = RequestRecord.clientLeft
@@ -223,7 +226,8 @@ package final class RequestRelay: Sendable {
     /// Chooses the first instance.
     func course(of order: Order) throws(Problem) -> Course {
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        let (head, key) = (order.head, order.key)
+        let head = order.head
+        let key = order.key
         switch order.destination {
         case .member(let name):
             return Course(member: name, place: try place(at: name))
@@ -233,7 +237,7 @@ package final class RequestRelay: Sendable {
             guard let first = traffic.begin(at: service, key: key) else {
                 throw .noHealthyInstance(service)
             }
-            let failover: Failover = Failover(first, of: traffic, key: key, for: head)
+            let failover = Failover(first, of: traffic, key: key, for: head)
             return Course(member: first.member, place: place, failover: failover)
         }
     }

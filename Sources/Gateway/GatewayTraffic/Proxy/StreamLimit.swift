@@ -19,7 +19,7 @@ package final class StreamLimit: Sendable {
 
     private struct State: Sendable {
         var each: Int
-        var shares: FairShares<Key> = FairShares()
+        var shares = FairShares<Key>()
         /// The requests that the node's end waits for; those that begin after it are not counted.
         var awaited: Int = 0
         var isEnding: Bool = false
@@ -77,7 +77,8 @@ final class StreamPlace: Sendable {
 
     fileprivate init(_ key: StreamLimit.Key, _ limit: StreamLimit, isAwaited: Bool) {
         self.isAwaited = Atomic(isAwaited)
-        (self.key, self.limit) = (key, limit)
+        self.key = key
+        self.limit = limit
     }
 
     deinit {

@@ -16,8 +16,8 @@ final class ChallengeFiles: Sendable {
     private static let waitingLimit: Int = 64
 
     /// The thread that reads, from the first challenge on; a slow disk must not hold up visitors.
-    private let reader: LazyThread = LazyThread(name: "challenges")
-    private let waiting: Atomic<Int> = Atomic(0)
+    private let reader = LazyThread(name: "challenges")
+    private let waiting = Atomic<Int>(0)
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {

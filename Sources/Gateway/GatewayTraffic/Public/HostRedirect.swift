@@ -17,7 +17,7 @@ package struct HostRedirect: Equatable, Sendable {
         let scheme: String? = ["http://", "https://"].first { lower.hasPrefix($0) }
         var authority: Substring = lower.dropFirst(scheme?.count ?? 0)
         if authority.hasSuffix("/") { authority.removeLast() }
-        let parts: HostPort = HostPort(authority: String(authority))
+        let parts = HostPort(authority: String(authority))
         let port: UInt16? = parts.port.flatMap(HostPort.portNumber)
         guard let host = Publication.host(parts.host), !host.hasPrefix("*"),
             !authority.contains("/"), parts.port == nil || scheme != nil && port ?? 0 > 0

@@ -32,7 +32,7 @@ package final class PublicRoute: Sendable {
 
     /// What the rules are made of.
     private struct Sources: Sendable {
-        var given: PublicSettings = PublicSettings()
+        var given = PublicSettings()
         var givenAt: Instant = MonotonicClock.now
         var ordered: [ServerIdentity] = []
         var servers: [Server] = []
@@ -44,15 +44,17 @@ package final class PublicRoute: Sendable {
     private let relay: RequestRelay
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
-    private let challenges: ChallengeFiles = ChallengeFiles()
-    private let rules: Mutex<Rules> = Mutex(Rules(PublicSettings()))
-    private let sources: Mutex<Sources> = Mutex(Sources())
-    private let answers: Mutex<ChallengeAnswers?> = Mutex(nil)
+    private let challenges = ChallengeFiles()
+    private let rules = Mutex(Rules(PublicSettings()))
+    private let sources = Mutex(Sources())
+    private let answers = Mutex<ChallengeAnswers?>(nil)
     /// When the listeners may close; `nil` until the node begins to stop.
-    private let closing: Mutex<ContinuousClock.Instant?> = Mutex(nil)
+    private let closing = Mutex<ContinuousClock.Instant?>(nil)
 
     package init(relay: RequestRelay, monitor: RequestMonitor, streams: StreamLimit) {
-        (self.relay, self.monitor, visitors) = (relay, monitor, VisitorQuota(streams.budget))
+        self.relay = relay
+        self.monitor = monitor
+        visitors = VisitorQuota(streams.budget)
     }
 
     package var quota: any ConnectionQuota { visitors }
@@ -110,7 +112,7 @@ package final class PublicRoute: Sendable {
             sources.ordered = ordered
         }
         visitors.adopt(settings)
-        let byAddress: Set<ServiceName> = Set(settings.stickiness.filter { $1 == .address }.keys)
+        let byAddress = Set<ServiceName>(settings.stickiness.filter { $1 == .address }.keys)
         relay.traffic.stickyForwards.withLock { $0 = byAddress }
         if !settings.listeners.isEmpty { relay.disk.set(limit: settings.bufferBytes) }
     }
@@ -130,7 +132,7 @@ package final class PublicRoute: Sendable {
 
     /// The routes of one listener; `redirect` is for one without TLS beside one with it.
     package func router(redirect: SecureRedirect?) -> Router {
-        var router: Router = Router()
+        var router = Router()
         router.problem = { .bare($0.status) }
         router.onEverything("public") { self.serve($0, $1, redirect) }
         // A reload ends the open requests to what is no longer published.
@@ -155,7 +157,7 @@ package final class PublicRoute: Sendable {
         let found = rules.sites.site(at: request.fields["Host"] ?? "")
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
-        let front: PublicFront = PublicFront(request, trusting: rules.settings.proxies)
+        let front = PublicFront(request, trusting: rules.settings.proxies)
         switch found?.site.match(path) {
         case .nothing, nil:
             guard let found, found.site.isRedirected, path.hasPrefix("/"),
@@ -198,9 +200,10 @@ package final class PublicRoute: Sendable {
         _ response: Response,
         error: String?
     ) -> StreamedReply {
-        var record: RequestRecord = RequestRecord(.request(request))
+        var record = RequestRecord(.request(request))
         record.forwardedClient = front.forwardedClient
-        (record.status, record.error) = (Int(response.status.code), error)
+        record.status = Int(response.status.code)
+        record.error = error
         monitor.note(record)
         return .now(response)
     }

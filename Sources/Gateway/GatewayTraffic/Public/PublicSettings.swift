@@ -14,7 +14,8 @@ package struct PublicSettings: Sendable {
         package let isSecure: Bool
 
         package init(_ address: GatewaySettings.Listen, isSecure: Bool) {
-            (self.address, self.isSecure) = (address, isSecure)
+            self.address = address
+            self.isSecure = isSecure
         }
     }
 
@@ -24,10 +25,10 @@ package struct PublicSettings: Sendable {
     package var redirects: [String: HostRedirect] = [:]
     /// The hosts and wildcards that are in maintenance.
     package var maintenance: Set<String> = []
-    package var pages: ErrorPages = ErrorPages()
+    package var pages = ErrorPages()
     /// The sticky services; `address` holds for forwards too.
     package var stickiness: [ServiceName: Stickiness] = [:]
-    package var certificates: HostCertificates = HostCertificates()
+    package var certificates = HostCertificates()
     /// Hosts, also like `*.example.com`, whose certificate may be among the unusable files.
     package var hostsAwaitingCertificate: Set<String> = []
     /// Chooses among `certificates`; `nil` if no listener speaks TLS.
@@ -40,9 +41,9 @@ package struct PublicSettings: Sendable {
     package var challengeRoot: String?
     /// The origin that has the challenges which this node lacks.
     package var challengePeer: WebOrigin?
-    package var proxies: TrustedProxies = TrustedProxies()
+    package var proxies = TrustedProxies()
     /// The peers that begin each connection with a header of the PROXY protocol.
-    package var balancers: TrustedProxies = TrustedProxies()
+    package var balancers = TrustedProxies()
     /// The path at which a balancer asks whether to send visitors here.
     package var readyPath: String?
     /// How long `readyPath` fails before the listeners close.
@@ -80,10 +81,14 @@ package struct PublicSettings: Sendable {
 
     /// Wider than the API's limits: visitors have large cookies and bad connections.
     package var limits: GatewayLimits {
-        var limits: GatewayLimits = GatewayLimits()
-        (limits.connections, limits.idleTimeout) = (connections, idleTimeout)
-        (limits.requestLineBytes, limits.headerBytes, limits.fields) = (16 * 1024, 64 * 1024, 200)
-        (limits.bodyProgressTimeout, limits.writeTimeout) = (.seconds(60), .seconds(60))
+        var limits = GatewayLimits()
+        limits.connections = connections
+        limits.idleTimeout = idleTimeout
+        limits.requestLineBytes = 16 * 1024
+        limits.headerBytes = 64 * 1024
+        limits.fields = 200
+        limits.bodyProgressTimeout = .seconds(60)
+        limits.writeTimeout = .seconds(60)
         return limits
     }
 }

@@ -24,7 +24,9 @@ struct SiteFront: RelayFront {
         _ stickiness: Stickiness?,
         _ pages: ErrorPages
     ) {
-        (self.base, self.host, self.pages) = (base, host, pages)
+        self.base = base
+        self.host = host
+        self.pages = pages
         cookie = stickiness == .cookie ? StickyCookie(of: service) : nil
         if stickiness == .address {
             let named = base.forwardedClient.flatMap { SocketAddress(literal: $0, port: 0) }

@@ -16,10 +16,12 @@ package struct Publication: Equatable, Sendable {
     /// Reads `HOST[/PREFIX]`; `nil` unless both have their plain form.
     package init?(_ place: String, service: ServiceName) {
         let name: String = place.part(before: "/")
-        var path: String = String(decoding: place.utf8.dropFirst(name.utf8.count), as: UTF8.self)
+        var path = String(decoding: place.utf8.dropFirst(name.utf8.count), as: UTF8.self)
         guard path.isEmpty || Self.isPlain(path) else { return nil }
         if path.hasSuffix("/") { path.removeLast() }
-        (host, prefix, self.service) = (HostName.canonical(name), path, service)
+        host = HostName.canonical(name)
+        prefix = path
+        self.service = service
         guard Self.isHost(host) else { return nil }
     }
 
@@ -127,7 +129,7 @@ struct SiteTable: Sendable {
 struct LoosePath: Sendable {
     /// How many layers of percent-encoding a path may have.
     private static let layers: Int = 4
-    private static let dot: UInt8 = UInt8(ascii: ".")
+    private static let dot = UInt8(ascii: ".")
 
     private var segments: [ArraySlice<UInt8>] = []
 

@@ -7,13 +7,13 @@ import Synchronization
 /// Limits the connections of all public listeners together.
 final class VisitorQuota: ConnectionQuota {
     private struct State: Sendable {
-        var settings: PublicSettings = PublicSettings()
+        var settings = PublicSettings()
         var open: Int = 0
         var byNetwork: [SocketAddress: Int] = [:]
     }
 
     private let descriptors: DescriptorBudget
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     init(_ descriptors: DescriptorBudget) { self.descriptors = descriptors }
 
@@ -69,7 +69,7 @@ final class DescriptorBudget: Sendable {
     /// Less than the total, so that idle visitors leave room for the requests of others.
     let forVisitors: Int
     private let total: Int
-    private let taken: Atomic<Int> = Atomic(0)
+    private let taken = Atomic<Int>(0)
 
     init(of descriptors: Int) { (forVisitors, total) = (descriptors / 4 * 3, descriptors / 8 * 7) }
 

@@ -30,7 +30,7 @@ struct AccessLineFormat: Sendable {
         if clock != time.clock { time = (clock, Timestamp.rfc3339(unixMilliseconds: clock)) }
         let at: String = time.text
         scratch.withUnsafeMutableBufferPointer { buffer in
-            var line: ShortText = ShortText(buffer: buffer)
+            var line = ShortText(buffer: buffer)
             Self.put(#"{"time":""#, at, &line)
             Self.put(record, &line)
             line.put("}\n")
@@ -123,7 +123,7 @@ struct AccessLineFormat: Sendable {
             for unit in scalar.utf16 {
                 line.put(#"\u"#)
                 for shift in stride(from: 12, through: 0, by: -4) {
-                    let digit: UInt8 = UInt8(unit >> shift & 0xF)
+                    let digit = UInt8(unit >> shift & 0xF)
                     line.put(byte: digit < 10 ? 0x30 + digit : 0x57 + digit)
                 }
             }

@@ -19,7 +19,7 @@ package final class AccessLog: Sendable {
 
     private struct State {
         var writer: Writer?
-        var format: AccessLineFormat = AccessLineFormat()
+        var format = AccessLineFormat()
         var bytes: [UInt8] = []
         /// The former buffer, whose memory is used again.
         var spare: [UInt8] = []
@@ -29,8 +29,8 @@ package final class AccessLog: Sendable {
     }
 
     private let limitBytes: Int
-    private let isOn: Atomic<Bool> = Atomic(false)
-    private let state: Mutex<State> = Mutex(State())
+    private let isOn = Atomic<Bool>(false)
+    private let state = Mutex(State())
 
     package init(limitBytes: Int = 4 << 20) { self.limitBytes = limitBytes }
 
@@ -92,7 +92,8 @@ package final class AccessLog: Sendable {
             let end: UnsafeRawPointer = next + bytes.count
             var count: Int = 0
             while let found = memchr(next, 0x0A, end - next) {
-                (next, count) = (UnsafeRawPointer(found) + 1, count + 1)
+                next = UnsafeRawPointer(found) + 1
+                count = count + 1
             }
             return count
         }

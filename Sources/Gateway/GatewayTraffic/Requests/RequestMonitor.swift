@@ -30,10 +30,10 @@ package final class RequestMonitor: Sendable {
     package let onsets: AsyncStream<Void>
     private let onset: AsyncStream<Void>.Continuation
     private let log: AccessLog
-    private let tallies: Mutex<TrafficTable> = Mutex(TrafficTable())
-    private let sites: Mutex<[SiteKey: RequestTally]> = Mutex([:])
-    private let failed: Mutex<FailedRequests> = Mutex(FailedRequests())
-    private let flaps: Mutex<FlapTable> = Mutex(FlapTable())
+    private let tallies = Mutex(TrafficTable())
+    private let sites = Mutex<[SiteKey: RequestTally]>([:])
+    private let failed = Mutex(FailedRequests())
+    private let flaps = Mutex(FlapTable())
 
     package init(log: AccessLog = AccessLog()) {
         self.log = log
@@ -79,7 +79,8 @@ package final class RequestMonitor: Sendable {
 
     func count(_ record: RequestRecord) {
         guard let service = record.service else { return }
-        let (now, failure): (Instant, RequestFailure?) = (MonotonicClock.now, record.failure)
+        let now: Instant = MonotonicClock.now
+        let failure: RequestFailure? = record.failure
         func result(since start: Instant) -> RequestResult {
             let wait: Duration? = record.response.map { $0.at - start }
             return RequestResult(status: record.status ?? 0, failure: failure, wait: wait)
@@ -116,7 +117,8 @@ package final class RequestMonitor: Sendable {
 
     /// Forgets the instances that are gone, and returns the rest; each self-examination calls it.
     package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
-        var (listed, healthy): (Set<TrafficKey>, Set<TrafficKey>) = ([], [])
+        var listed: Set<TrafficKey> = []
+        var healthy: Set<TrafficKey> = []
         for name in Set(table.tallies.keys.map(\.service)) {
             guard let service = catalog[name] else { continue }
             listed.formUnion([TrafficKey(name)] + service.instances.map(\.trafficKey))

@@ -65,7 +65,7 @@ struct RequestRecord: Sendable {
 
     /// Notes a failed attempt whose request goes on, and counts it against the present `instance`.
     mutating func noteRepeat(after problem: Problem, _ monitor: RequestMonitor) {
-        let reason: FailureReason = FailureReason(problem.body.detail)
+        let reason = FailureReason(problem.body.detail)
         repeatedAfter = repeatedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
         guard let service, let instance else { return }
         monitor.noteRepeated(

@@ -8,7 +8,7 @@ import ServiceRouting
 /// (docs/internals/lane-protocol.md §8).
 struct TrafficReport: Equatable, Sendable {
     struct Site: Equatable, Sendable {
-        var figures: RequestFigures = RequestFigures()
+        var figures = RequestFigures()
         var isInMaintenance: Bool = false
     }
 
@@ -44,7 +44,7 @@ struct TrafficReport: Equatable, Sendable {
     }
 
     var json: [UInt8] {
-        var json: JSONWriter = JSONWriter()
+        var json = JSONWriter()
         json.openObject()
         json.member("complete", isComplete)
         json.member("allSites", hasAllSites)
@@ -106,7 +106,7 @@ struct TrafficReport: Equatable, Sendable {
 
     /// Reads another member's reply, and ignores unknown fields.
     init(json bytes: [UInt8]) throws(JSONError) {
-        var json: JSONReader = JSONReader(bytes, maximumDepth: 8)
+        var json = JSONReader(bytes, maximumDepth: 8)
         var claimsAll: Bool = false
         try json.enterObject()
         while let key = try json.nextKey() {
@@ -159,7 +159,7 @@ struct TrafficReport: Equatable, Sendable {
         /// `nil` without a service, or with a text that is too long.
         var key: TrafficKey?
         var site: String?
-        var figures: RequestFigures = RequestFigures()
+        var figures = RequestFigures()
         var isInMaintenance: Bool = false
         var at: Int64 = 0
         var code: String = ""
@@ -167,7 +167,9 @@ struct TrafficReport: Equatable, Sendable {
         var isRepeated: Bool = false
 
         init(_ json: inout JSONReader) throws(JSONError) {
-            var (service, member, id): (ServiceName?, String?, InstanceID?) = (nil, nil, nil)
+            var service: ServiceName? = nil
+            var member: String? = nil
+            var id: InstanceID? = nil
             try json.enterObject()
             while let key = try json.nextKey() {
                 switch key {

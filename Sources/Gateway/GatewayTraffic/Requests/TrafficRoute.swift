@@ -19,12 +19,12 @@ package final class TrafficRoute: Sendable {
     private static let memberLimit: Int = 128
     /// How long the members may take, and for how long clients share one round of calls.
     private static let timeout: Duration = .seconds(1)
-    private static let deadline: Deadline = Deadline(.seconds(5), or: .nodeNotReached)
+    private static let deadline = Deadline(.seconds(5), or: .nodeNotReached)
 
     private let access: NodeAccess
     private let monitor: RequestMonitor
     private let sites: PublicRoute
-    private let round: Mutex<(start: Instant, sum: Task<TrafficBody, Never>)?> = Mutex(nil)
+    private let round = Mutex<(start: Instant, sum: Task<TrafficBody, Never>)?>(nil)
 
     package init(access: NodeAccess, monitor: RequestMonitor, sites: PublicRoute) {
         self.access = access
@@ -63,7 +63,7 @@ package final class TrafficRoute: Sendable {
     private func collect(_ catalog: ServiceCatalog) async -> TrafficBody {
         let snapshot: MemberSnapshot = access.roster.soFar.snapshot
         // A member without lanes can relay only to its own instances.
-        let hosts: Set<String> = Set(catalog.services.flatMap { $0.instances.map(\.member.name) })
+        let hosts = Set<String>(catalog.services.flatMap { $0.instances.map(\.member.name) })
         let others: [Member] = snapshot.members.filter {
             $0.isPresent && !snapshot.isLocal($0) && ($0.hasLanes || hosts.contains($0.name))
         }

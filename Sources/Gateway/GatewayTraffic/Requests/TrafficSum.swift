@@ -6,7 +6,7 @@ import ServiceRouting
 /// Adds the members' reports up, for `GET /traffic`; percentiles come from the summed buckets.
 struct TrafficSum {
     private struct Site {
-        var figures: RequestFigures = RequestFigures()
+        var figures = RequestFigures()
         var gateways: [String] = []
         var inMaintenance: [String] = []
     }

@@ -24,7 +24,7 @@ package final class ExpectedServices: Sendable {
     private let forwarder: Forwarder
     private let services: LocalServices
     /// Since when the settings have named each service.
-    private let named: Mutex<[ServiceName: Instant]> = Mutex([:])
+    private let named = Mutex<[ServiceName: Instant]>([:])
 
     package init(sites: PublicRoute, forwarder: Forwarder) {
         self.sites = sites

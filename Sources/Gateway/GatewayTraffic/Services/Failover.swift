@@ -29,7 +29,9 @@ final class Failover {
         key: Affinity?,
         for request: RelayedRequest
     ) {
-        (attempt, self.traffic, self.key) = (first, traffic, key)
+        attempt = first
+        self.traffic = traffic
+        self.key = key
         let method: AttemptHistory.Method =
             switch request.method {
             case .put, .delete: .idempotent

@@ -17,10 +17,11 @@ package final class ServiceEvents: Sendable {
     private let feed: Feed
     private let monitor: RequestMonitor?
     /// The instances of the members that are alive or suspect, as they were last reported.
-    private let reported: Mutex<[String: [ServiceInstance]]> = Mutex([:])
+    private let reported = Mutex<[String: [ServiceInstance]]>([:])
 
     package init(feed: Feed, monitor: RequestMonitor? = nil) {
-        (self.feed, self.monitor) = (feed, monitor)
+        self.feed = feed
+        self.monitor = monitor
     }
 
     /// Compares a member's instances with those before the change.
@@ -37,7 +38,8 @@ package final class ServiceEvents: Sendable {
     private static func instances(of services: MemberServices, after former: [ServiceInstance])
         -> [ServiceInstance]
     {
-        let (member, known): (Member, KnownOffers) = (services.member, services.known)
+        let member: Member = services.member
+        let known: KnownOffers = services.known
         let kept: [ServiceInstance] = former.map {
             ServiceInstance(member: member, offer: $0.offer, isSummary: $0.isSummary)
         }
@@ -49,7 +51,7 @@ package final class ServiceEvents: Sendable {
         let listed: [ServiceInstance] = known.services.keys.sorted().flatMap(services.instances)
         guard known.isBehind else { return listed }
         // An instance that a missing record may still have is not known to be removed.
-        let identities: Set<ServiceOffer.Identity> = Set(listed.map(\.offer.identity))
+        let identities = Set<ServiceOffer.Identity>(listed.map(\.offer.identity))
         let unsure: [ServiceInstance] = kept.filter {
             known.mayDiffer(in: $0.offer.name) && !identities.contains($0.offer.identity)
         }
@@ -70,7 +72,8 @@ package final class ServiceEvents: Sendable {
         for instance in former where rest[instance.offer.identity] != nil {
             monitor?.noteChange(from: instance, to: nil)
             var body = InstanceBody(instance)
-            (body.health, body.since) = (Self.removed, Self.now)
+            body.health = Self.removed
+            body.since = Self.now
             body.reason = "The member no longer has the instance."
             report(body, of: instance.offer.name)
         }

@@ -25,7 +25,7 @@ package final class ServiceTraffic: Sendable {
         let instance: InstanceKey
         let start: Instant
         /// Its place among the attempts that wait; negative unless it is watched.
-        fileprivate let slot: Atomic<Int> = Atomic(-1)
+        fileprivate let slot = Atomic<Int>(-1)
 
         var member: String { instance.member }
 
@@ -49,13 +49,13 @@ package final class ServiceTraffic: Sendable {
     private struct Load: Sendable {
         var balancer: Balancer
         var budget: RetryBudget
-        var quick: QuickTargets = QuickTargets()
+        var quick = QuickTargets()
     }
 
     private struct State: Sendable {
         var loads: [ServiceName: Load] = [:]
         /// The attempts without a response.
-        var waiting: Slots<(attempt: Attempt, interrupt: Interruption)> = Slots()
+        var waiting = Slots<(attempt: Attempt, interrupt: Interruption)>()
         /// Whether `lookForStalls` is due.
         var isWatching: Bool = false
         var lastAttempt: UInt64 = 0
@@ -73,7 +73,7 @@ package final class ServiceTraffic: Sendable {
     private let state = Mutex(State())
     private let alarm = Alarm()
     /// The services whose forwarded connections are sticky by their client's address.
-    let stickyForwards: Mutex<Set<ServiceName>> = Mutex([])
+    let stickyForwards = Mutex<Set<ServiceName>>([])
 
     package init(access: NodeAccess, counts: ProxyCounts) {
         self.access = access

@@ -29,7 +29,8 @@ package struct ServicesRoute: Sendable {
 
     private func single(_ request: Request) throws(Problem) -> Response {
         try request.query.allow()
-        let (catalog, text) = (try roster.services(), request.parameters["name"] ?? "")
+        let catalog = try roster.services()
+        let text = request.parameters["name"] ?? ""
         let service: Service = try catalog.listed(text)
         return Response(json: ServiceBody(service, in: catalog), capacity: 1_024)
     }

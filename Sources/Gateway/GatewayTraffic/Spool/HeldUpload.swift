@@ -12,8 +12,8 @@ final class HeldUpload: StreamedListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         fileprivate let disk: SpoolDisk
-        fileprivate let free: Atomic<Int>
-        fileprivate let collecting: Atomic<Int> = Atomic(0)
+        fileprivate let free = Atomic<Int>
+        fileprivate let collecting: Atomic<Int>(0)
 
         init(memory: Int = 256 << 20, disk: SpoolDisk) {
             free = Atomic(memory)

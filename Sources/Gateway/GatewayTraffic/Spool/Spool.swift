@@ -38,7 +38,7 @@ final class Spool: Sendable {
     private let maximumLag: Duration?
     private var isDownload: Bool { maximumLag != nil }
     private let listener: @Sendable (Event) -> Void
-    private let state: Mutex<State> = Mutex(State())
+    private let state = Mutex(State())
 
     /// `listener` runs on the disk's thread, never within a call of this object.
     ///
@@ -48,7 +48,9 @@ final class Spool: Sendable {
         maximumLag: Duration? = nil,
         listener: @escaping @Sendable (Event) -> Void
     ) {
-        (self.disk, self.maximumLag, self.listener) = (disk, maximumLag, listener)
+        self.disk = disk
+        self.maximumLag = maximumLag
+        self.listener = listener
     }
 
     deinit {

@@ -33,16 +33,17 @@ final class SpoolDisk: Sendable {
     /// Bytes in a second by which all downloads together get ahead of their visitors.
     private static let downloadRate: Int = 64 << 20
 
-    private let downloadsDue: Mutex<Instant> = Mutex(.origin)
+    private let downloadsDue = Mutex<Instant>(.origin)
     private let folder: String
     private let logger: Logger
-    private let limit: Atomic<Int> = Atomic(0)
-    private let state: Mutex<State> = Mutex(State())
-    private let thread: LazyThread = LazyThread(name: "spool")
-    private let warning: RepeatedWarning = RepeatedWarning()
+    private let limit = Atomic<Int>(0)
+    private let state = Mutex(State())
+    private let thread = LazyThread(name: "spool")
+    private let warning = RepeatedWarning()
 
     init(in folder: String = standardFolder, logger: Logger) {
-        (self.folder, self.logger) = (folder, logger)
+        self.folder = folder
+        self.logger = logger
     }
 
     /// The most bytes of one body; with 0, make no spool, because there may be no thread.
@@ -98,7 +99,8 @@ final class SpoolDisk: Sendable {
     func take(_ block: Int) -> [UInt8]? {
         state.withLock { state in
             defer { Self.release([block], &state) }
-            let (file, size): (Int32, Int) = (state.number, Self.blockBytes)
+            let file: Int32 = state.number
+            let size: Int = Self.blockBytes
             let bytes: [UInt8] = Array(unsafeUninitializedCapacity: size) { buffer, count in
                 count = max(0, pread(file, buffer.baseAddress, size, block * size))
             }

@@ -16,9 +16,9 @@ final class LaneTransport: RequestTransport {
     /// `nil` after the last event.
     private var listener: (any TransportListener)?
     private var call: (handle: CallHandle, address: LoopAddress)?
-    private var sender: RelaySender = RelaySender(window: TransportLimits.window)
+    private var sender = RelaySender(window: TransportLimits.window)
     private var reader: RelayReader
-    private var flow: FlowCredit = FlowCredit()
+    private var flow = FlowCredit()
     private var awaitsUpgrade: Bool
     /// Whether the call lacks its last frame.
     private var isSending: Bool

@@ -27,10 +27,10 @@ final class ProxyEgress: TransportListener {
     private let loop: EventLoop
     private var address: LoopAddress?
     private var transport: ApplicationTransport?
-    private var reader: RelayReader = RelayReader(.request)
-    private var flow: FlowCredit = FlowCredit()
+    private var reader = RelayReader(.request)
+    private var flow = FlowCredit()
     private var reply: Reply = .awaited
-    private var sender: RelaySender = RelaySender(window: TransportLimits.window)
+    private var sender = RelaySender(window: TransportLimits.window)
     /// Bytes of the response's content for which the application has got no new credit.
     private var unconsumed: Int = 0
 

@@ -5,13 +5,13 @@ import HTTPClient
 
 /// What the node beside an application replies in place of the application's response.
 extension RelayRefusal {
-    static let tooManyStreams: RelayRefusal = RelayRefusal(
+    static let tooManyStreams = RelayRefusal(
         .overloaded,
         "It has too many open requests to the application (--proxy-streams, or its limit of open "
             + "files); nothing was done."
     )
 
-    static let largeHead: RelayRefusal = RelayRefusal(
+    static let largeHead = RelayRefusal(
         .broken,
         "The headers of the application's response are too large; make them shorter.",
         cause: .responseBegun

@@ -22,7 +22,8 @@ extension JournalOperation {
                         [.integer(consumer.id)]
                     )
                 else { continue }
-                let (ends, failing): (Int64, Int) = (try row.integer(0), try row.count(1))
+                let ends: Int64 = try row.integer(0)
+                let failing: Int = try row.count(1)
                 let isAbsent: Bool =
                     !occasional.contains(consumer.name) && ends <= journal.now
                     && .milliseconds(journal.now - consumer.idleSince) >= StuckConsumer.absence
@@ -39,7 +40,8 @@ extension JournalOperation {
     /// Returns all consumers, sorted by name.
     package static func consumers() -> Self where Answer == [ConsumerStatus] {
         .reading { journal in
-            let (state, now) = (journal.state, journal.now)
+            let state = journal.state
+            let now = journal.now
             return state.consumers.map { consumer in
                 ConsumerStatus(
                     name: consumer.name,

@@ -90,7 +90,7 @@ extension JournalTransaction {
     }
 
     /// The letters of one step; a step must fit into the reserve of a full disk.
-    private static let step: Amount = Amount(messages: 1_000, bytes: 1 << 20)
+    private static let step = Amount(messages: 1_000, bytes: 1 << 20)
 
     /// Stores a copy of a message that a consumer has had `attempts` times, if there is room.
     mutating func addDeadLetter(
@@ -98,7 +98,8 @@ extension JournalTransaction {
         of consumer: String,
         attempts: Int
     ) throws(StorageFailure) -> Exhaustion {
-        let (message, sequence) = (entry.message, entry.sequence)
+        let message = entry.message
+        let sequence = entry.sequence
         let copy = Amount(messages: 1, bytes: message.size + consumer.utf8.count)
         if (state.deadLetters + copy).exceeds(limits.deadLetters) {
             guard try segments(with: sequence...sequence).first?.isDurable == true else {

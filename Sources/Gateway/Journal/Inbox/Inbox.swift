@@ -50,7 +50,7 @@ extension JournalOperation {
 
 /// Appends the messages of one operation.
 private struct InboxAppender {
-    private var streams: StreamCursor = StreamCursor()
+    private var streams = StreamCursor()
     private var segment: NewSegment?
     private var transient: [JournalPage.Entry] = []
     /// The peers that have sent a durable message which the inbox refused.
@@ -113,7 +113,8 @@ extension JournalTransaction {
         transient: Bool,
         topics: [String]
     ) throws(StorageFailure) -> JournalPage {
-        let (first, withTransient) = (min(first, UInt64(Int64.max)), transient && topics.isEmpty)
+        let first = min(first, UInt64(Int64.max))
+        let withTransient = transient && topics.isEmpty
         var page = PageBuilder(size, next: state.inboxNext)
         for segment in try segments(from: first, beyond: size.messages, topics: topics) {
             guard page.hasRoom(for: max(first, segment.first)) else { break }

@@ -73,7 +73,8 @@ extension JournalOperation {
             for range in given {
                 for var held in try journal.removeLeases(within: range.numbers, of: index) {
                     if held.attempt == range.attempt {
-                        (held.attempt, held.ends) = (held.attempt - 1, journal.now)
+                        held.attempt = held.attempt - 1
+                        held.ends = journal.now
                         ended += held.numbers.count
                     }
                     try journal.addLease(held, to: index)
@@ -139,7 +140,9 @@ private struct Leasing {
     private var exhaustedCount: Int = 0
 
     init(index: Int, room: Amount, ends: Int64) {
-        (self.index, self.room, self.ends) = (index, room, ends)
+        self.index = index
+        self.room = room
+        self.ends = ends
     }
 
     private var isFull: Bool { room.messages <= 0 || room.bytes <= 0 }
@@ -176,7 +179,8 @@ private struct Leasing {
     private mutating func chooseTransient(_ isWanted: Bool, in journal: inout JournalTransaction)
         throws(StorageFailure)
     {
-        let (consumer, transient) = (journal.state.consumers[index], journal.state.transient)
+        let consumer = journal.state.consumers[index]
+        let transient = journal.state.transient
         guard isWanted, consumer.topics.isEmpty else {
             return journal.state.consumers[index].transient = nil
         }
@@ -290,7 +294,8 @@ extension Lease.Entry {
 extension ClosedRange<UInt64> {
     /// The numbers that are in none of these parts, which are sorted.
     fileprivate func elements(outside parts: [ClosedRange<UInt64>]) -> [UInt64] {
-        var (elements, next): ([UInt64], UInt64) = ([], lowerBound)
+        var elements: [UInt64] = []
+        var next: UInt64 = lowerBound
         for part in parts {
             elements += next..<part.lowerBound
             next = part.upperBound + 1

@@ -15,8 +15,10 @@ struct LeasedRange: Equatable, Sendable {
         var ranges: [LeasedRange] = []
         var start = 0
         for index in entries.indices {
-            let (number, attempt) = (entries[index].sequence, entries[index].attempt)
-            let (next, isTransient) = (index + 1, entries[index].message.isTransient)
+            let number = entries[index].sequence
+            let attempt = entries[index].attempt
+            let next = index + 1
+            let isTransient = entries[index].message.isTransient
             if next < entries.count, entries[next].sequence == number + 1,
                 entries[next].attempt == attempt, entries[next].message.isTransient == isTransient
             {
@@ -43,9 +45,12 @@ extension LeasedRange {
         "SELECT first, sequence, ends, attempt, transient FROM lease WHERE consumer = ?"
 
     fileprivate init(_ row: CurrentRow) throws(StorageFailure) {
-        let (first, last) = (try row.number(0), try row.number(1))
+        let first = try row.number(0)
+        let last = try row.number(1)
         guard first <= last, last < Int64.max else { throw .malformed("a lease has no messages") }
-        (numbers, ends, attempt) = (first...last, try row.integer(2), try row.count(3))
+        numbers = first...last
+        ends = try row.integer(2)
+        attempt = try row.count(3)
         areTransient = try row.integer(4) != 0
     }
 }
@@ -161,7 +166,8 @@ extension JournalTransaction {
     func messages(of range: LeasedRange, _ size: Amount)
         throws(StorageFailure) -> ([JournalPage.Entry], ClosedRange<UInt64>)
     {
-        let (first, last) = (range.numbers.lowerBound, range.numbers.upperBound)
+        let first = range.numbers.lowerBound
+        let last = range.numbers.upperBound
         let size = Amount(messages: min(size.messages, range.numbers.count), bytes: size.bytes)
         let page = try page(from: first, size, transient: range.areTransient, topics: [])
         let entries = page.entries.filter { $0.sequence <= last }

@@ -217,7 +217,7 @@ extension JournalTransaction {
     }
 
     /// What one transaction deletes for a full disk; more might not fit into the log.
-    private static let freedAtOnce: Amount = Amount(messages: 1_000, bytes: 1 << 20)
+    private static let freedAtOnce = Amount(messages: 1_000, bytes: 1 << 20)
 
     /// Deletes durable messages that all readers have had, so that new ones can take their pages.
     private mutating func freePages() throws(StorageFailure) {
@@ -232,7 +232,8 @@ extension JournalTransaction {
     /// Durable messages and others have `JournalLimits.recent` each. Otherwise a reader that
     /// catches up on durable ones would push out the others that it has not come to yet.
     private func surplus() throws(StorageFailure) -> (Segment, excess: Amount)? {
-        let (all, fetched) = (state.messages.amount, state.backlog.fetched)
+        let all = state.messages.amount
+        let fetched = state.backlog.fetched
         let recent = all - state.backlog.total - fetched
         if recent.exceeds(limits.recent), let segment = try oldest(.recent) {
             return (segment, recent - limits.recent)

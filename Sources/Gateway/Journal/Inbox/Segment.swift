@@ -49,9 +49,12 @@ extension Segment {
         "SELECT first, last, size, topic, durable, unread, hold FROM segment"
 
     init(_ row: CurrentRow) throws(StorageFailure) {
-        (first, last, size) = (try row.number(0), try row.number(1), try row.count(2))
+        first = try row.number(0)
+        last = try row.number(1)
+        size = try row.count(2)
         topic = try row.optionalName(3)
-        (isDurable, unread) = (try row.integer(4) != 0, try row.count(5))
+        isDurable = try row.integer(4) != 0
+        unread = try row.count(5)
         hold = Hold(stored: try row.integer(6))
         guard first <= last, last < Int64.max, last - first < NewSegment.messageLimit,
             (0...count).contains(unread)
@@ -94,7 +97,9 @@ struct NewSegment {
     private var packed: [UInt8] = []
 
     init(_ message: JournalMessage, as number: UInt64, isDurable: Bool) {
-        (head, first, self.isDurable) = (message, number, isDurable)
+        head = message
+        first = number
+        self.isDurable = isDurable
         amount = Amount(messages: 1, bytes: message.size)
     }
 
@@ -215,7 +220,8 @@ extension JournalTransaction {
                 topic: segment.topic,
                 payload: []
             )
-            let (count, first) = (try row.count(4), max(first, segment.first))
+            let count = try row.count(4)
+            let first = max(first, segment.first)
             guard count >= segment.count, count <= segment.last else { return false }
             isFound = true
             var rest = try row.blob(3)[...]

@@ -4,7 +4,7 @@
 ///
 /// They have room of their own, and are owed to no reader: the oldest are deleted first.
 extension JournalTransaction {
-    private static let insertion: Insertion = Insertion(
+    private static let insertion = Insertion(
         into: "transient",
         columns: "sequence, size, received, sender, carrier, payload",
         row: "(?, ?, ?, ?, ?, ?)"
@@ -46,7 +46,8 @@ extension JournalTransaction {
 
     /// Deletes the oldest transient messages while they are above their limits.
     mutating func trimTransient() throws(StorageFailure) {
-        var (room, limit) = (state.transient, limits.transient)
+        var room = state.transient
+        var limit = limits.transient
         guard room.amount.exceeds(limit) else { return }
         try connection.scan("SELECT sequence, size FROM transient ORDER BY sequence") {
             row throws(StorageFailure) in

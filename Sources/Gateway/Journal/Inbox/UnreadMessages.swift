@@ -48,7 +48,9 @@ package struct UnreadMessages: Equatable, Sendable {
         package var idle: Duration
 
         package init(name: String?, messages: Int, idle: Duration) {
-            (self.name, self.messages, self.idle) = (name, messages, idle)
+            self.name = name
+            self.messages = messages
+            self.idle = idle
         }
     }
 
@@ -147,7 +149,8 @@ extension JournalTransaction {
         )
         guard let row else { throw .malformed("unread messages are not counted") }
         if now - (try row.integer(0)) >= timeout { return true }
-        let (reached, received) = (try row.number(1), try row.integer(2))
+        let reached = try row.number(1)
+        let received = try row.integer(2)
         return reached > segment.last && received <= state.clock.wall - timeout
     }
 

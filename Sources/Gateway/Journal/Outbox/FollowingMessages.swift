@@ -18,7 +18,8 @@ package struct OutboxMove: Equatable, Sendable {
     package let recipient: String
 
     package init(_ message: FollowingMessage, to recipient: String) {
-        (self.message, self.recipient) = (message, recipient)
+        self.message = message
+        self.recipient = recipient
     }
 }
 
@@ -60,7 +61,8 @@ extension JournalOperation {
         return .writing(bytes: bytes) { journal throws(StorageFailure) in
             var moved: [(move: OutboxMove, number: UInt64)] = []
             for move in moves {
-                let (former, number) = (move.message.number, journal.state.outboxNext)
+                let former = move.message.number
+                let number = journal.state.outboxNext
                 let growth = move.recipient.utf8.count - move.message.recipient.utf8.count
                 try journal.connection.run(
                     """

@@ -19,7 +19,8 @@ extension JournalOperation {
         return .writing(bytes: bytes, isAdding: true) { journal throws(StorageFailure) in
             let all = journal.state.outbox
             let share = journal.limits.outboxShare(whileHolding: all)
-            var (refused, total): (Set<String>, Amount) = ([], all)
+            var refused: Set<String> = []
+            var total: Amount = all
             for (name, waiting) in amounts {
                 let amount = waiting.all
                 let held = try journal.held(for: name).all
@@ -56,7 +57,8 @@ extension JournalOperation {
         .reading { journal throws(StorageFailure) in
             var messages: [OutboxMessage] = []
             var room = payloadBytes
-            var (identity, end): (UInt64, UInt64) = (0, 0)
+            var identity: UInt64 = 0
+            var end: UInt64 = 0
             guard limit > 0, room > 0 else { return [] }
             try journal.connection.scan(
                 """
@@ -68,7 +70,8 @@ extension JournalOperation {
                 // Skips a message whose time is over; `expire` changes its status.
                 guard try row.integer(3) > journal.now else { return true }
                 guard try row.integer(2) <= journal.now else { return false }
-                let (number, payload) = (try row.number(0), try row.bytes(4))
+                let number = try row.number(0)
+                let payload = try row.bytes(4)
                 if messages.isEmpty { (identity, end) = try journal.identity(of: number) }
                 guard number < end else { return false }
                 messages.append(
@@ -199,7 +202,7 @@ extension JournalOperation {
 }
 
 extension JournalTransaction {
-    private static let intoOutbox: Insertion = Insertion(
+    private static let intoOutbox = Insertion(
         into: "outbox",
         columns: """
             number, size, recipient, message, ends, attempts, due, fate, bytes, payload, topic, \
@@ -219,7 +222,8 @@ extension JournalTransaction {
         for (index, post) in posts.enumerated() {
             for recipient in post.recipients.indices { copies.append((index, recipient)) }
         }
-        var (number, failed): (UInt64, [UInt64]) = (state.outboxNext, [])
+        var number: UInt64 = state.outboxNext
+        var failed: [UInt64] = []
         try connection.insert(copies, by: Self.intoOutbox) { copy, parameters in
             let post = posts[copy.post]
             let recipient = post.recipients[copy.recipient]
@@ -262,7 +266,8 @@ extension JournalTransaction {
         as status: OutboxStatus
     ) throws(StorageFailure) -> [UInt64] {
         guard status != .waiting else { return [] }
-        var (completed, freed): ([UInt64], [RecipientName: WaitingAmount]) = ([], [:])
+        var completed: [UInt64] = []
+        var freed: [RecipientName: WaitingAmount] = [:]
         for run in numbers.runs {
             let bounds: [StoredValue] = [.number(run.lowerBound), .number(run.upperBound)]
             try connection.scan(

@@ -19,9 +19,12 @@ package struct OutboxPost: Equatable, Sendable {
         ttl: Duration,
         following: String? = nil
     ) {
-        (self.following, self.topic) = (following, topic)
-        (self.payload, self.recipients) = (payload, recipients)
-        (self.message, self.ttl) = (message, ttl)
+        self.following = following
+        self.topic = topic
+        self.payload = payload
+        self.recipients = recipients
+        self.message = message
+        self.ttl = ttl
     }
 
     /// Bytes that a copy counts for: its fields and 64 for the row.

@@ -19,7 +19,9 @@ package final class JournalBackup: Sendable {
     private let slot: BackupSlot
 
     fileprivate init(of journal: JournalStore) throws(JournalError) {
-        (path, limits, slot) = (journal.path, journal.limits, journal.queue.backups)
+        path = journal.path
+        limits = journal.limits
+        slot = journal.queue.backups
         interruption = Interruption(deadline: MonotonicClock.now + limits.backupTime)
         do throws(Errno) {
             remote = try LoopThread.start(name: "backup") { _ in }

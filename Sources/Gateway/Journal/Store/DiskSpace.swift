@@ -19,7 +19,8 @@ package struct DiskSpace {
     package init(at path: String) {
         var status = statvfs()
         guard statvfs(path, &status) == 0, status.f_blocks > 0 else {
-            (free, reserve) = (Self.unknown, 0)
+            free = Self.unknown
+            reserve = 0
             return
         }
         func bytes(_ blocks: UInt) -> Int {

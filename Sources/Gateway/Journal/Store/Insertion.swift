@@ -35,7 +35,8 @@ struct StatementParameters {
 
     /// - `buffer`: must stay as it is until the statement has run.
     init(of statement: OpaquePointer, buffer: UnsafeMutableRawBufferPointer) {
-        (self.statement, free) = (statement, buffer)
+        self.statement = statement
+        free = buffer
     }
 
     mutating func addNull() { bind { sqlite3_bind_null($0, $1) } }

@@ -14,7 +14,7 @@ struct JournalState: Equatable, Sendable {
     var inboxNext: UInt64
     var messages: InboxRoom
     var transient = InboxRoom()
-    var backlog: Backlog = Backlog()
+    var backlog = Backlog()
     /// In the order of their creation.
     var consumers: [Consumer] = []
     /// The number of the next message of the outbox.

@@ -26,7 +26,7 @@ extension JournalOperation {
         .reading { journal throws(StorageFailure) in
             try journal.connection.rows("SELECT * FROM instance").map {
                 row throws(StorageFailure) in
-                var instance: StoredInstance = StoredInstance(
+                var instance = StoredInstance(
                     service: try row.name(0),
                     id: try row.name(1)
                 )

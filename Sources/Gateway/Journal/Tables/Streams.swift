@@ -72,7 +72,8 @@ struct StreamCursor {
     ) throws(StorageFailure) -> Bool {
         if let previous = latest, previous.isOfSameStream(as: position) {
             guard previous.sequence < position.sequence else { return false }
-            (latest, isSaved) = (position, false)
+            latest = position
+            isSaved = false
             return true
         }
         try save(in: &journal)

@@ -23,7 +23,8 @@ package struct CheckedHealth: Equatable, Sendable {
     /// `wasConnected` if the application has accepted the connection, and has only then refused.
     package mutating func add(_ failure: CheckFailure?, wasConnected: Bool = false) {
         guard let failure else {
-            (passes, failures) = (min(passes + 1, Self.passesToRecover), 0)
+            passes = min(passes + 1, Self.passesToRecover)
+            failures = 0
             let isTrusted: Bool = state == .starting || state == .failing(.busy)
             if isTrusted || passes == Self.passesToRecover { state = .healthy }
             return
@@ -34,6 +35,7 @@ package struct CheckedHealth: Equatable, Sendable {
         let isGone: Bool = failure == .refused && !wasConnected
         let isCertain: Bool = state == .starting || (isServing && isGone)
         guard isCertain || failures >= Self.failuresToFail else { return }
-        (state, failures) = (.failing(failure), 0)
+        state = .failing(failure)
+        failures = 0
     }
 }

@@ -43,7 +43,7 @@ package struct RequestFigures: Equatable, Sendable {
     package var requests: Int = 0
     package var failures: Int = 0
     package var perSecond: Double = 0
-    package var times: ResponseTimes = ResponseTimes()
+    package var times = ResponseTimes()
 
     package init() {}
 

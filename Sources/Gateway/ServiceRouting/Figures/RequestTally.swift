@@ -44,7 +44,8 @@ package struct RequestResult: Sendable {
     ///   - failure: `nil` unless the service is to blame.
     ///   - wait: the time until the application's response began, if it did.
     package init(status: Int, failure: RequestFailure? = nil, wait: Duration? = nil) {
-        (self.status, self.failure) = (status, failure)
+        self.status = status
+        self.failure = failure
         bucket = wait.map(ResponseTimes.bucket)
         seconds = Double(wait?.nanoseconds ?? 0) / 1e9
     }
@@ -56,13 +57,13 @@ package struct RequestTally: Sendable {
     private static let slotNanoseconds: Int64 = 10_000_000_000
     private static let slots: Int64 = 6
 
-    package private(set) var total: RequestFigures = RequestFigures()
+    package private(set) var total = RequestFigures()
     /// In the order of `statusClasses`.
     package private(set) var byStatus: SIMD8<Int> = .zero
     /// The sum of the response times.
     package private(set) var seconds: Double = 0
     package private(set) var lastUse: Instant = .origin
-    package var watch: FailureWatch = FailureWatch()
+    package var watch = FailureWatch()
     /// The first request after a minute without any.
     private var start: Instant = .origin
     private var recent: [(slot: Int64, figures: RequestFigures)] = []
@@ -91,7 +92,7 @@ package struct RequestTally: Sendable {
     /// The last 50 to 60 seconds.
     package func lastMinute(at now: Instant) -> RequestFigures {
         let first: Int64 = now.nanoseconds / Self.slotNanoseconds - Self.slots + 1
-        var sum: RequestFigures = RequestFigures()
+        var sum = RequestFigures()
         for (slot, figures) in recent where slot >= first { sum.include(figures) }
         let period: Int64 = now.nanoseconds - max(start.nanoseconds, first * Self.slotNanoseconds)
         sum.perSecond = Double(sum.requests) / max(1, Double(period) / 1e9)

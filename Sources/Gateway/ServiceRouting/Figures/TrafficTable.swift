@@ -8,7 +8,8 @@ package struct TrafficKey: Hashable, Comparable, Sendable {
     package let instance: InstanceKey?
 
     package init(_ service: ServiceName, _ instance: InstanceKey? = nil) {
-        (self.service, self.instance) = (service, instance)
+        self.service = service
+        self.instance = instance
     }
 
     package static func < (one: Self, other: Self) -> Bool {
@@ -37,7 +38,8 @@ package struct TrafficTable: Sendable {
     {
         let limit: Int = key.instance == nil ? Self.limit : Self.instanceLimit
         guard tallies.count < limit || tallies[key] != nil else {
-            (uncounted, lastUncounted) = (uncounted + 1, now)
+            uncounted = uncounted + 1
+            lastUncounted = now
             return false
         }
         return tallies[key, default: RequestTally()].add(result, at: now)

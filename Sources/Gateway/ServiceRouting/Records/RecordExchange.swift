@@ -41,7 +41,7 @@ package struct RecordExchange: Sendable {
     private struct Entry: Sendable {
         var announced: RecordVersion
         var isPresent: Bool = true
-        var held: HeldRecord = HeldRecord()
+        var held = HeldRecord()
     }
 
     /// The search for one record.
@@ -63,7 +63,7 @@ package struct RecordExchange: Sendable {
     private let name: String
     private var freeBytes: Int
     private var own: ServiceRecord?
-    private var sources: RecordSources = RecordSources()
+    private var sources = RecordSources()
     private var entries: [String: Entry] = [:]
     private var searches: [String: Search] = [:]
     private var waiters: [String: [Waiter]] = [:]
@@ -72,7 +72,8 @@ package struct RecordExchange: Sendable {
     private var outputs: [Output] = []
 
     package init(name: String, memory: Int = Self.memoryLimit) {
-        (self.name, freeBytes) = (name, memory)
+        self.name = name
+        freeBytes = memory
     }
 
     // MARK: What gossip says
@@ -93,7 +94,8 @@ package struct RecordExchange: Sendable {
         guard let version else { return }
         var entry: Entry = entries[member] ?? Entry(announced: version)
         let isNews: Bool = entry.announced != version
-        (entry.announced, entry.isPresent) = (version, isPresent)
+        entry.announced = version
+        entry.isPresent = isPresent
         entries[member] = entry
         if !isPresent || entry.held.record?.version.covers(version) == true {
             searches[member] = nil
@@ -188,7 +190,8 @@ package struct RecordExchange: Sendable {
         guard var search = searches[member] else { return }
         let pause: Duration = .milliseconds(50 << min(search.failures, 8))
         search.notBefore = now + min(pause, Self.longestPause)
-        (search.failures, search.unsupported) = (search.failures + 1, 0)
+        search.failures = search.failures + 1
+        search.unsupported = 0
         searches[member] = search
         guard search.failures >= Self.lateAfter else { return }
         hold(HeldRecord(entry.held.record, fault: .late), of: member)
@@ -229,7 +232,7 @@ package struct RecordExchange: Sendable {
         let source: String =
             search.unsupported >= Self.unsupportedLimit
             ? member : sources.source(for: member, from: name, misses: search.misses, at: now)
-        let fetch: Fetch = Fetch(request: RecordRequest(of: member, version), source: source)
+        let fetch = Fetch(request: RecordRequest(of: member, version), source: source)
         searches[member]?.fetch = fetch
         fetching += 1
         outputs.append(.fetch(fetch))

@@ -9,7 +9,8 @@ package struct RecordRequest: Equatable, Sendable {
     package let version: RecordVersion
 
     package init(of member: String, _ version: RecordVersion) {
-        (self.member, self.version) = (member, version)
+        self.member = member
+        self.version = version
     }
 
     package init?(_ bytes: [UInt8]) {
@@ -72,7 +73,8 @@ package struct HeldRecord: Equatable, Sendable {
     package var fault: Fault?
 
     package init(_ record: ServiceRecord? = nil, fault: Fault? = nil) {
-        (self.record, self.fault) = (record, fault)
+        self.record = record
+        self.fault = fault
     }
 
     package static func == (one: Self, other: Self) -> Bool {

@@ -41,7 +41,8 @@ struct RecordSources: Sendable {
 
     /// Where the name is in the ring, or would be.
     private func index(of name: String) -> Int {
-        var (low, high): (Int, Int) = (0, ring.count)
+        var low: Int = 0
+        var high: Int = ring.count
         while low < high {
             let middle: Int = (low + high) / 2
             if ring[middle].utf8.lexicographicallyPrecedes(name.utf8) {

@@ -7,7 +7,7 @@ import TextForms
 /// Versions of different runs have no order. The member's tag says which run is the present one.
 package struct RecordVersion: Equatable, Sendable {
     /// Stands in the tag of a node that has not written its first record yet.
-    package static let pending: RecordVersion = RecordVersion(chance: 0)
+    package static let pending = RecordVersion(chance: 0)
     /// Bytes of `text`: six digits for the run and five for the number, in base 36.
     static let bytes: Int = 11
 
@@ -32,7 +32,7 @@ package struct RecordVersion: Equatable, Sendable {
     package var next: RecordVersion { Self(value: (value + 1) % (Self.runs * Self.numbers)) }
 
     var text: String {
-        let digits: String = String(value, radix: 36)
+        let digits = String(value, radix: 36)
         return String(repeating: "0", count: Self.bytes - digits.utf8.count) + digits
     }
 
@@ -62,7 +62,9 @@ package final class ServiceRecord: Sendable {
             text += "\n\(ServiceTag.entry(offer)) \(offer.id?.text ?? "") \(offer.weight) "
             text += offer.tags.joined(separator: ",")
         }
-        (self.version, self.offers, bytes) = (version, offers, Array(text.utf8))
+        self.version = version
+        self.offers = offers
+        bytes = Array(text.utf8)
     }
 
     /// Reads any member's record; `nil` if a part of it is malformed or beyond a limit.
@@ -84,7 +86,9 @@ package final class ServiceRecord: Sendable {
             }
             offers.append(offer)
         }
-        (self.version, self.offers, self.bytes) = (version, offers, bytes)
+        self.version = version
+        self.offers = offers
+        self.bytes = bytes
     }
 
     /// The most bytes that a record of these instances has, whatever their health.
@@ -107,7 +111,8 @@ package final class ServiceRecord: Sendable {
         guard fields.count >= 4, var offer = ServiceTag.offer(in: fields[0]),
             let weight = Int(fields[2]), ServiceOffer.weights.contains(weight)
         else { return nil }
-        (offer.id, offer.weight) = (InstanceID(fields[1]), weight)
+        offer.id = InstanceID(fields[1])
+        offer.weight = weight
         if !fields[3].isEmpty {
             // A tag too many leaves a comma in the last one, which is then refused.
             offer.tags = fields[3].parts(separatedBy: ",", atMost: ServiceOffer.tagLimit)

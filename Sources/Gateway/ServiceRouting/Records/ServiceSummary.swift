@@ -36,7 +36,8 @@ package struct ServiceSummary: Equatable, Sendable {
     /// `nil` without instances.
     package init?(of offers: [ServiceOffer], version: RecordVersion = .pending) {
         guard !offers.isEmpty else { return nil }
-        (self.offers, self.version) = (offers, version)
+        self.offers = offers
+        self.version = version
     }
 
     /// Continues the tag with which the node has started.
@@ -50,7 +51,8 @@ package struct ServiceSummary: Equatable, Sendable {
             let limit: Int = ServiceOffer.limit
             return ("\(offers.count) instances are more than the \(limit) of one node", limit)
         }
-        let (size, limit): (Int, Int) = (ServiceRecord.size(of: offers), ServiceRecord.maximumBytes)
+        let size: Int = ServiceRecord.size(of: offers)
+        let limit: Int = ServiceRecord.maximumBytes
         guard size <= limit else {
             return ("the instances need \(size) bytes, and a node has \(limit) for them", limit)
         }
@@ -76,7 +78,8 @@ package struct ServiceSummary: Equatable, Sendable {
         }
         var services: [ServiceName: [ServiceOffer]] = Dictionary(grouping: offers, by: \.name)
         let count: Int = services.count
-        var (entries, left): ([String], Int) = ([], room - RecordStamp.bytes)
+        var entries: [String] = []
+        var left: Int = room - RecordStamp.bytes
         for offer in offers where left > RecordStamp.bytes {
             guard let instances = services.removeValue(forKey: offer.name) else { continue }
             // The longest entry counts, so that no change of health pushes another service out.
@@ -141,7 +144,8 @@ package struct KnownOffers: Sendable {
         self.init(isOfRun ? record?.offers ?? [] : [], stamp: stamp)
         guard record?.version.covers(stamp.version) != true else { return }
         let entries: [ServiceOffer] = ServiceTag.offers(in: tag)
-        (isBehind, listed) = (true, Set(entries.map(\.name)))
+        isBehind = true
+        listed = Set(entries.map(\.name))
         if stamp.listsAll { services = services.filter { listed.contains($0.key) } }
         // The older record counts where the newer tag does not contradict it.
         for entry in entries {

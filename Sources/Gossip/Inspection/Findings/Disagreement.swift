@@ -26,7 +26,7 @@ struct Disagreement: Sendable {
     }
 
     var holders: WitnessSet
-    var others: WitnessSet = WitnessSet()
+    var others = WitnessSet()
 }
 
 extension ClusterSurvey {
@@ -185,7 +185,8 @@ package struct RingMembers {
         // The port says nothing: Loki registers its distributors with the port 0.
         let written: String = HostPort(typed: instance.address[...]).host
         let host: String? = GivenAddress(written, defaultPort: 1)?.host
-        let (named, there) = (byName[instance.id], host.flatMap { byHost[$0] })
+        let named = byName[instance.id]
+        let there = host.flatMap { byHost[$0] }
         return named?.isLiving == true ? named : there ?? named
     }
 

@@ -51,19 +51,21 @@ package struct SurveyReport: Equatable, Sendable {
             let views = counted(silent.count, "view is", "views are")
             unchecked.insert("\(views) missing or incomplete.", at: 0)
         }
-        var facts: ClusterFacts = ClusterFacts(from: .outside)
+        var facts = ClusterFacts(from: .outside)
         facts.gaps = unchecked
         facts.rings = .known(RingFacts(survey, earlier: earlier, confirmation))
         if judgesServices {
-            (facts.services, facts.missingRecords) = (survey.services, survey.missingRecords)
+            facts.services = survey.services
+            facts.missingRecords = survey.missingRecords
         }
-        let members: MemberFindings = MemberFindings(survey, confirmation.confirmed)
+        let members = MemberFindings(survey, confirmation.confirmed)
         facts.views = .known(members.views)
         facts.measured =
             members.all + PacketFindings(survey).all
             + StateFindings(survey, confirmation.confirmed).all
-        let assessment: Assessment = Assessment(facts)
-        (findings, unchecked) = (assessment.findings, assessment.unchecked)
+        let assessment = Assessment(facts)
+        findings = assessment.findings
+        unchecked = assessment.unchecked
     }
 
     private static func silent(in survey: ClusterSurvey) -> [DoctorBody.Silent] {

@@ -6,14 +6,14 @@ import Wire
 /// Collects the facts about dskit's rings from the latest looks, and from those before.
 extension RingFacts {
     init(_ survey: ClusterSurvey, earlier: ClusterSurvey?, _ secondLook: SecondLook) {
-        let members: RingMembers = RingMembers(survey)
+        let members = RingMembers(survey)
         let isTelling: Bool = members.isTelling
         func membership(of instance: RingInstance) -> Membership {
             guard isTelling else { return .unknown }
             if let member = members.member(of: instance) {
                 return member.isLiving ? .living(member.name.text) : .ended(member.name.text)
             }
-            let key: SeenInstance.Key = SeenInstance.Key(ring: instance.ring, id: instance.id)
+            let key = SeenInstance.Key(ring: instance.ring, id: instance.id)
             guard secondLook.confirmed[.foreign(key)] != nil,
                 let before = ClusterSurvey.newest(earlier?.ringEntries.variants[key] ?? [])
             else { return .missing }

@@ -18,7 +18,7 @@ extension ClusterSurvey {
         let mayHaveMore: Bool = members.contains { $0.member.stamp?.listsAll == false }
         return .known(
             instances.sorted { $0.key < $1.key }.map {
-                var facts: ServiceFacts = ServiceFacts($0.key.text, $0.value)
+                var facts = ServiceFacts($0.key.text, $0.value)
                 facts.mayHaveMore = mayHaveMore
                 return facts
             }
@@ -27,7 +27,7 @@ extension ClusterSurvey {
 
     /// The members whose tag is only a summary of their instances.
     var missingRecords: MissingRecords {
-        var missing: MissingRecords = MissingRecords()
+        var missing = MissingRecords()
         missing.notFetched = members.map(\.member).filter { $0.stamp != nil }.map(\.name.text)
         return missing
     }
@@ -37,7 +37,7 @@ extension ListedMember {
     /// The value of `ServiceTag`, in Serf's tags or in a JSON object.
     fileprivate var serviceTag: String? {
         if let tags { return tags[ServiceTag.name] }
-        var reader: JSONReader = JSONReader(metadata)
+        var reader = JSONReader(metadata)
         do throws(JSONError) {
             try reader.enterObject()
             while let key = try reader.nextKey() {

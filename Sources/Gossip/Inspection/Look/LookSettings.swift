@@ -16,7 +16,7 @@ package struct LookSettings: Sendable {
     /// `nil`: guessed at the first member that takes a connection.
     package var transport: GossipTransport?
     /// The first key encrypts, and all decrypt; empty for a cluster without encryption.
-    package var keyring: Keyring = Keyring()
+    package var keyring = Keyring()
     /// At most 255 bytes; empty for a cluster without a label.
     package var label: [UInt8] = []
     /// Turns TLS on, which only dskit and Alertmanager speak.

@@ -115,10 +115,12 @@ private struct ClusterWalk {
     private mutating func look(at addresses: [SocketAddress], _ step: WalkProgress.Step) async {
         var queue = addresses
         await withTaskGroup(of: (SocketAddress, Result<MemberView, LookFailure>).self) { group in
-            var (begun, done) = (0, 0)
+            var begun = 0
+            var done = 0
             while true {
                 while begun < queue.count, begun - done < width, hasTime {
-                    let (inspector, address) = (inspector, queue[begun])
+                    let inspector = inspector
+                    let address = queue[begun]
                     group.addTask { (address, await inspector.look(at: address)) }
                     begun += 1
                 }

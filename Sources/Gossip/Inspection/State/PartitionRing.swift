@@ -45,7 +45,7 @@ package struct PartitionEntry: Equatable, Sendable {
         of ring: String,
         _ limits: inout StateLimits
     ) throws(StateError) -> [PartitionEntry] {
-        var reader: ProtobufReader = ProtobufReader(bytes)
+        var reader = ProtobufReader(bytes)
         var entries: [PartitionEntry] = []
         while let field = try reader.field() {
             guard case (let number, .bytes(let entry)) = field, number == 1 || number == 2

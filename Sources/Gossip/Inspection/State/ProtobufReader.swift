@@ -36,7 +36,8 @@ struct ProtobufReader {
     }
 
     mutating func varint() throws(StateError) -> UInt64 {
-        var (value, shift): (UInt64, UInt64) = (0, 0)
+        var value: UInt64 = 0
+        var shift: UInt64 = 0
         while offset < bytes.count, shift < 64 {
             let byte = bytes[offset]
             offset += 1
@@ -77,7 +78,8 @@ extension UnsafeRawBufferPointer {
 
     /// The last field of this number that has bytes; empty if the message has no such field.
     func bytes(ofField wanted: UInt64) throws(StateError) -> UnsafeRawBufferPointer {
-        var (reader, found) = (ProtobufReader(self), Self.nothing)
+        var reader = ProtobufReader(self)
+        var found = Self.nothing
         while let field = try reader.field() {
             if case (wanted, .bytes(let bytes)) = field { found = bytes }
         }
@@ -86,7 +88,8 @@ extension UnsafeRawBufferPointer {
 
     /// The last field of this number that is an integer; 0 if the message has no such field.
     func number(ofField wanted: UInt64) throws(StateError) -> Int64 {
-        var (reader, found) = (ProtobufReader(self), UInt64(0))
+        var reader = ProtobufReader(self)
+        var found = UInt64(0)
         while let field = try reader.field() {
             if case (wanted, .number(let number)) = field { found = number }
         }

@@ -89,7 +89,8 @@ extension [RingInstance] {
 /// dskit's state: pairs of a key and a value (docs/internals/other-transports.md §2.2).
 extension ProgramState {
     mutating func readPairs(_ state: UnsafeRawBufferPointer) throws(StateError) {
-        var (reader, limits) = (ProtobufReader(state), StateLimits())
+        var reader = ProtobufReader(state)
+        var limits = StateLimits()
         var pairs = 0
         while !reader.isAtEnd {
             pairs += 1
@@ -130,7 +131,8 @@ extension ProgramState {
                 partitions += entries
                 return PartitionEntry.counts(of: entries)
             }
-            var (reader, ring) = (ProtobufReader(bytes), [RingInstance]())
+            var reader = ProtobufReader(bytes)
+            var ring = [RingInstance]()
             while let field = try reader.field() {
                 guard case (1, .bytes(let entry)) = field else { continue }
                 try limits.countRecord()

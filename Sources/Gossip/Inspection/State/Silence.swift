@@ -56,7 +56,8 @@ package struct Silence: Equatable, Sendable {
             case 3: "!~"
             default: "?"
             }
-        let (name, pattern) = (try matcher.bytes(ofField: 2), try matcher.bytes(ofField: 3))
+        let name = try matcher.bytes(ofField: 2)
+        let pattern = try matcher.bytes(ofField: 3)
         return "\(name.excerpt)\(sign)\"\(pattern.excerpt)\""
     }
 
@@ -65,7 +66,8 @@ package struct Silence: Equatable, Sendable {
         _ limits: inout StateLimits
     ) throws(StateError) -> String {
         try limits.countRecord()
-        var (reader, matchers) = (ProtobufReader(set), [String]())
+        var reader = ProtobufReader(set)
+        var matchers = [String]()
         while let field = try reader.field() {
             if case (1, .bytes(let bytes)) = field { matchers.append(try matcher(bytes, &limits)) }
         }
@@ -90,7 +92,8 @@ extension ProgramState {
     }
 
     mutating func readAlertmanagerParts(_ state: UnsafeRawBufferPointer) throws(StateError) {
-        var (reader, limits) = (ProtobufReader(state), StateLimits())
+        var reader = ProtobufReader(state)
+        var limits = StateLimits()
         while let field = try reader.field() {
             guard case (1, .bytes(let bytes)) = field else { continue }
             guard parts.count < StateLimits.parts else { throw .tooMany("keys") }

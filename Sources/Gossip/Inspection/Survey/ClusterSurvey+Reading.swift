@@ -173,7 +173,8 @@ extension ClusterSurvey {
         for set in Set(tables.variants.keys.map { tables.witnesses(of: $0, where: \.isLiving) }) {
             let all = set.all
             for witness in all.dropFirst() {
-                let (first, second) = (leader(of: all[0]), leader(of: witness))
+                let first = leader(of: all[0])
+                let second = leader(of: witness)
                 leaders[max(first, second)] = min(first, second)
             }
         }

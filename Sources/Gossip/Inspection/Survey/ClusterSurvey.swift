@@ -36,11 +36,11 @@ package struct ClusterSurvey: Sendable {
     /// Indexed by witness; `nil` for an address that was forgotten.
     private(set) var slots: [Look?] = []
     private(set) var witnesses: [SocketAddress: Int] = [:]
-    private(set) var tables: Opinions<MemberName, ListedMember> = Opinions()
-    private(set) var stateParts: Opinions<String, StatePart> = Opinions()
-    private(set) var ringEntries: Opinions<SeenInstance.Key, SeenInstance> = Opinions()
-    private(set) var partitionEntries: Opinions<PartitionEntry.Key, PartitionEntry> = Opinions()
-    private(set) var silenceVersions: Opinions<String, Silence> = Opinions()
+    private(set) var tables = Opinions<MemberName, ListedMember>()
+    private(set) var stateParts = Opinions<String, StatePart>()
+    private(set) var ringEntries = Opinions<SeenInstance.Key, SeenInstance>()
+    private(set) var partitionEntries = Opinions<PartitionEntry.Key, PartitionEntry>()
+    private(set) var silenceVersions = Opinions<String, Silence>()
     /// Serf's recent events, as the member that answered last has them.
     package private(set) var events: [RecentEvent] = []
     /// `nil` if pairs were not tested.

@@ -32,7 +32,7 @@ struct LinkSchedule {
     private var round: Int = 0
     private var running: [Test] = []
     private var repeated: [Test] = []
-    private(set) var results: LinkResults = LinkResults()
+    private(set) var results = LinkResults()
 
     init(_ survey: ClusterSurvey) {
         members = survey.peers

@@ -41,7 +41,8 @@ extension Participant {
     /// Chooses the neighbours anew, once for each probe, so that a cluster that forms dials little.
     mutating func watchNeighbours() {
         guard settings.detectsCrashes, ring.isStale else { return }
-        let (former, hasLanes) = (ring.watched, hooks.hasLanes)
+        let former = ring.watched
+        let hasLanes = hooks.hasLanes
         ring.choose(among: table.members.dropFirst()) { Self.isWatchable($0, hasLanes: hasLanes) }
         if ring.watched != former { outputs.append(.watch(ring.watched)) }
     }

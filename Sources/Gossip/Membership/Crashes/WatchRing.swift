@@ -38,7 +38,9 @@ package struct WatchRing: Sendable {
 
     /// Finds the neighbours among the other members.
     mutating func choose(among others: ArraySlice<Member>, isWatchable: (Member) -> Bool) {
-        (nearest, farthest, isStale) = (.max, 0, false)
+        nearest = .max
+        farthest = 0
+        isStale = false
         var (next, previous): (MemberName?, MemberName?)
         for index in others.indices {
             let distance = others[index].announcement.ringPosition &- own

@@ -38,7 +38,8 @@ extension Participant {
     /// the member's. Otherwise every push/pull here would be refused until the member is removed.
     /// The reference accepts such a member when it comes by gossip.
     private mutating func isCompatible(_ message: Alive) -> Bool {
-        let (own, versions) = (self.versions, message.versions)
+        let own = self.versions
+        let versions = message.versions
         guard settings.checksVersions, versions.isComplete else { return true }
         if versions == own || message.node == name { return true }
         let isCompatible =

@@ -24,7 +24,7 @@ extension Participant {
         guard let author = table[message.from] else { return lostMembers.contains(message.from) }
         if author.state == .suspect || author.state == .dead { return true }
         guard let returned = returnedAt[author.name] else { return false }
-        let suspicion: Suspicion = Suspicion(
+        let suspicion = Suspicion(
             by: author.name,
             members: table.count,
             settings: settings,

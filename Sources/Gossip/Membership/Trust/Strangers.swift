@@ -76,7 +76,7 @@ extension Participant {
         else { return false }
         strangers.checkedAt = now
         _ = pingOverStream(member.name, at: member.endpoint)
-        let verdict: Dead = Dead(incarnation: member.incarnation, node: member.name, from: name)
+        let verdict = Dead(incarnation: member.incarnation, node: member.name, from: name)
         sendPlain(verdict.encoded(), to: member)
         return true
     }

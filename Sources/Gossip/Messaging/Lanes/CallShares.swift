@@ -2,9 +2,9 @@
 
 /// Admits the calls on one lane that may last for days, so that no call has to wait behind them.
 package struct CallShares: Sendable {
-    private var calls: FairShares<String> = FairShares()
+    private var calls = FairShares<String>()
     /// The calls whose own body is streamed.
-    private var bodies: FairShares<String> = FairShares()
+    private var bodies = FairShares<String>()
 
     package init() {}
 

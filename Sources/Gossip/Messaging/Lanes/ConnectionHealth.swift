@@ -151,6 +151,7 @@ struct RoundTripMeter: Sendable {
         guard token == ping?.token, let ping = ping.take() else { return }
         let sample: Duration = min(now - ping.sentAt, Self.longest)
         guard ping.bytesAhead <= Self.quietBytes else { return estimate = min(estimate, sample) }
-        (estimate, lastSample) = (min(sample, lastSample), sample)
+        estimate = min(sample, lastSample)
+        lastSample = sample
     }
 }

@@ -28,7 +28,9 @@ struct GrowingWindow: Equatable, Sendable {
         if periodStart + roundTrip <= now {
             // Shrinks slowly, so that one late period does not empty the link.
             size = max(size - size / 4, sample)
-            (periodStart, periodBytes, pause) = (now, 0, now - (lastPass ?? now))
+            periodStart = now
+            periodBytes = 0
+            pause = now - (lastPass ?? now)
         }
         periodBytes += bytes
         lastPass = now

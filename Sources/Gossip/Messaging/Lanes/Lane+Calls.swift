@@ -126,7 +126,7 @@ extension Lane {
         guard isLast || !body.isEmpty else { return }
         guard body.count <= room(for: call) else {
             guard state.sending.wait != .room else { throw .full }
-            let credit: Int = Int(clamping: state.sending.limit - state.sending.sent)
+            let credit = Int(clamping: state.sending.limit - state.sending.sent)
             state.sending.wait = credit <= roomForBodies ? .credit : .room
             state.sending.share = share
             if state.sending.wait == .room { awaitingRoom.append(call, of: share) }
@@ -168,7 +168,7 @@ extension Lane {
             state.receiving.granted = granted
             scheduleCredit(for: call, &state)
         }
-        let open: Int = Int(state.receiving.granted - state.receiving.consumed)
+        let open = Int(state.receiving.granted - state.receiving.consumed)
         state.receiving.borrowed = max(0, open - first)
         borrowedCredit += state.receiving.borrowed
         self[call] = state
@@ -303,7 +303,7 @@ struct LaneCallState: Equatable, Sendable {
         var granted: UInt64 = 0
         /// Whether the call is in `Lane.creditsDue`.
         var isCreditDue = false
-        var window: GrowingWindow = GrowingWindow()
+        var window = GrowingWindow()
         /// This body's part of `Lane.borrowedCredit`.
         var borrowed: Int = 0
     }

@@ -28,7 +28,7 @@ extension Lane {
         switch type {
         case .message:
             let message = try incoming.complete(with: body)
-            let position: LanePosition = LanePosition(epoch: incoming.epoch, number: number)
+            let position = LanePosition(epoch: incoming.epoch, number: number)
             events.append(.message(position, message, topic: incoming.topic))
         case .piece: try incoming.add(body)
         case .void: break

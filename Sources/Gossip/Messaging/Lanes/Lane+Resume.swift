@@ -54,7 +54,8 @@ extension Lane {
         _ hellos: LaneHellos,
         at now: Instant
     ) throws(LaneFault) -> Bool {
-        let (hello, own) = (hellos.peers, hellos.own)
+        let hello = hellos.peers
+        let own = hellos.own
         let isCrossed: Bool = hellos.dialsBefore != dialer.successes && current != nil
         guard !isCrossed || peer < name else { return false }
         let isNewEpoch = incoming.epoch != hello.epoch
@@ -71,7 +72,9 @@ extension Lane {
             incoming = IncomingFrames(after: LanePosition(epoch: hello.epoch, number: last))
         }
         if stall != nil { replacements += 1 }
-        (current, relay, stall) = (connection, own.relay, nil)
+        current = connection
+        relay = own.relay
+        stall = nil
         dialer.opened(connection, through: relay, at: now)
         lastActivity = now
         peerGrants = hello.grants
@@ -130,7 +133,9 @@ extension Lane {
         guard connection == current else {
             return dialer.ended(connection, reason, for: need, at: now)
         }
-        (current, relay, stall) = (nil, nil, nil)
+        current = nil
+        relay = nil
+        stall = nil
         dialer.beginPause(at: now)
     }
 }

@@ -36,7 +36,7 @@ package struct Lane: ~Copyable, Sendable {
     var sendingBodies = 0
     var receivingBodies = 0
     /// Calls whose body waits for room, to get a `writable` event.
-    var awaitingRoom: WriterQueue = WriterQueue()
+    var awaitingRoom = WriterQueue()
     /// Calls for which the next records carry a credit frame.
     var creditsDue: [LaneCallID] = []
     /// A time before which no call expires.
@@ -63,7 +63,7 @@ package struct Lane: ~Copyable, Sendable {
     /// The credit of the received bodies beyond their first windows.
     var borrowedCredit: Int = 0
     /// The window for all bodies that this node sends.
-    var sendWindow: GrowingWindow = GrowingWindow()
+    var sendWindow = GrowingWindow()
 
     /// When to acknowledge frames at the latest.
     var acknowledgementDue: Instant?
@@ -119,7 +119,7 @@ package struct Lane: ~Copyable, Sendable {
             outgoing.append(OutgoingFrame(piece: .piece, of: payload, at: range))
             start = range.upperBound
         }
-        var last: OutgoingFrame = OutgoingFrame(
+        var last = OutgoingFrame(
             piece: .message,
             of: payload,
             at: start..<payload.count

@@ -45,16 +45,16 @@ package struct LaneCode: RawRepresentable, Error, Hashable, Sendable {
     /// The dialer's window is out of range.
     package static let grants = LaneCode(rawValue: 38)
     /// The node takes no detour with this dialer.
-    package static let noDetour: LaneCode = LaneCode(rawValue: 39)
+    package static let noDetour = LaneCode(rawValue: 39)
 
     // MARK: Further reasons of a relay
 
     /// The node relays no lanes.
-    package static let noRelay: LaneCode = LaneCode(rawValue: 40)
+    package static let noRelay = LaneCode(rawValue: 40)
     /// The hello is not for a living member with lanes.
-    package static let notAMember: LaneCode = LaneCode(rawValue: 41)
+    package static let notAMember = LaneCode(rawValue: 41)
     /// The hello names other members as its relay and as its receiver.
-    package static let secondHop: LaneCode = LaneCode(rawValue: 42)
+    package static let secondHop = LaneCode(rawValue: 42)
 
     private static let reasons: [UInt16: String] = [
         0: "going-away", 1: "idle", 2: "superseded", 3: "key-changed", 4: "malformed", 5: "gap",

@@ -130,7 +130,8 @@ extension LaneConnection {
         case .ping: pongDue = content.bigEndian() as UInt64
         case .pong:
             meter.received(pong: content.bigEndian(), at: now)
-            (lane.roundTrip, lane.replacements) = (meter.estimate, 0)
+            lane.roundTrip = meter.estimate
+            lane.replacements = 0
         default: break
         }
     }
@@ -202,7 +203,8 @@ extension LaneConnection {
             let bytes: Int = lane.outgoing.inFlightBytes + numbered.bytes
             control.append(.ping, meter.beginPing(isKeepAlive: isPingDue, behind: bytes, at: now))
             if isPingDue { pingedAt = now }
-            (isPingDue, isProbeDue) = (false, false)
+            isPingDue = false
+            isProbeDue = false
         }
         for call in lane.creditsDue.prefix(credits) {
             lane[call]?.receiving.isCreditDue = false

@@ -86,9 +86,11 @@ package struct LaneDialer: Equatable, Sendable {
     private var triedRelays: Set<MemberName> = []
 
     init(_ settings: LaneSettings, seed: UInt64, at now: Instant) {
-        (firstPause, longestPause) = (settings.redialAfter, settings.redialAtMost)
+        firstPause = settings.redialAfter
+        longestPause = settings.redialAtMost
         random = SplitMix64(seed: seed)
-        (pauseStart, pauseEnd) = (now, now)
+        pauseStart = now
+        pauseEnd = now
     }
 
     // MARK: Rounds
@@ -112,7 +114,8 @@ package struct LaneDialer: Equatable, Sendable {
         let stepEnd: Instant = now + max(Self.stepTime, roundTrip * 3)
         guard var round else {
             round = Round(start: now, latest: stepEnd, earliest: now)
-            (isDialAsked, isRequested) = (true, false)
+            isDialAsked = true
+            isRequested = false
             return .dial
         }
         guard hasOtherRoutes(for: need) else {
@@ -178,7 +181,8 @@ package struct LaneDialer: Equatable, Sendable {
         from candidates: [MemberName],
         where canRelay: (MemberName) -> Bool
     ) -> [MemberName] {
-        var (left, chosen): ([MemberName], [MemberName]) = (candidates, [])
+        var left: [MemberName] = candidates
+        var chosen: [MemberName] = []
         var proven: Int? = lastRelay.flatMap(candidates.firstIndex)
         while chosen.count < Self.relaysPerStep, !left.isEmpty {
             left.swapAt(proven.take() ?? random.index(below: left.count), left.count - 1)
@@ -217,7 +221,8 @@ package struct LaneDialer: Equatable, Sendable {
         switch end {
         case .refused where dial != .relayed, .closed where dial != .relayed:
             // The link is not at fault, so another route would end in the same way.
-            (round, dials) = (nil, [:])
+            round = nil
+            dials = [:]
             return beginPause(at: now)
         case .refused(.noDetour) where round?.next == .furtherRelays: round?.next = .markUnreachable
         default: break
@@ -239,8 +244,13 @@ package struct LaneDialer: Equatable, Sendable {
 
     /// Gives up the dials in progress, because the lane has a connection that works.
     mutating func peerHasAnswered() {
-        (round, dials, triedRelays, unreachableSince) = (nil, [:], [], nil)
-        (isDialAsked, isRequested, hasRoundFailed) = (false, false, false)
+        round = nil
+        dials = [:]
+        triedRelays = []
+        unreachableSince = nil
+        isDialAsked = false
+        isRequested = false
+        hasRoundFailed = false
     }
 
     /// Schedules the direct dial that the peer has asked for; returns `false` if it is refused.
@@ -249,7 +259,8 @@ package struct LaneDialer: Equatable, Sendable {
         guard allowsDetours, round == nil,
             lastRequest.map({ $0 + Self.requestInterval <= now }) ?? true
         else { return false }
-        (isRequested, lastRequest) = (true, now)
+        isRequested = true
+        lastRequest = now
         endPause(at: now)
         return true
     }
@@ -261,7 +272,8 @@ package struct LaneDialer: Equatable, Sendable {
         let pause: Duration = min(firstPause * (1 << min(failures, 16)), longestPause)
         failures += 1
         // Without chance, two nodes that dialled at once would do so again and again.
-        (pauseStart, pauseEnd) = (now, now + (pause - random.part(of: pause / 2)))
+        pauseStart = now
+        pauseEnd = now + (pause - random.part(of: pause / 2))
     }
 
     /// Lets the next round begin at once, however many have failed.

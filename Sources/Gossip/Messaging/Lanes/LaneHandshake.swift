@@ -124,7 +124,8 @@ extension LaneHello {
     }
 
     fileprivate init(of side: LaneSide, _ reader: inout HandshakeReader) throws(LaneFault) {
-        let (lowest, highest): (UInt8, UInt8) = (try reader.number(), try reader.number())
+        let lowest: UInt8 = try reader.number()
+        let highest: UInt8 = try reader.number()
         guard lowest <= highest else { throw .openingMalformed(at: 1) }
         _ = try reader.bytes(1)
         self.init(

@@ -247,7 +247,7 @@ struct OutgoingFrame: Equatable, Sendable {
 
     /// Writes the frame that announces `topic` to the first `topicByteCount` of `bytes`.
     func writeTopic(to bytes: UnsafeMutableRawBufferPointer) {
-        let head: UInt32 = UInt32(LaneFrameType.topic.rawValue) << 24 | UInt32(topicByteCount - 4)
+        let head = UInt32(LaneFrameType.topic.rawValue) << 24 | UInt32(topicByteCount - 4)
         bytes.storeBytes(of: head.bigEndian, as: UInt32.self)
         guard var name = topic else { return }
         name.withUTF8 { bytes.bytes(4...).copyMemory(from: UnsafeRawBufferPointer($0)) }

@@ -112,7 +112,8 @@ extension SerfParticipant {
     }
 
     private mutating func checkForMissedEvents() {
-        let (buffer, clock) = (events, eventClock.time)
+        let buffer = events
+        let clock = eventClock.time
         if continuity?.hasMissed(in: buffer, clock: clock) == true { reportMissedEvents() }
     }
 

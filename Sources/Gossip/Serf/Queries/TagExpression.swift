@@ -161,7 +161,8 @@ struct ExpressionProgram {
             for node in nodes where !isTooLarge { try add(node, within: &budget) }
         case .choice(let nodes): try addChoice(nodes, &budget)
         case .repetition(let node, let least, let most):
-            let (allowed, count) = (repetitions, max(1, most ?? least))
+            let allowed = repetitions
+            let count = max(1, most ?? least)
             if count > allowed { isTooLarge = true }
             repetitions /= count
             defer { repetitions = allowed }

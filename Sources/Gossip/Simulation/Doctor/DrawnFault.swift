@@ -103,7 +103,8 @@ package struct DrawnFault: Sendable, CustomStringConvertible {
         switch what {
         case .network(let drawn, let hit): (effect, traffic) = (drawn, hit)
         case .machine(.addressLost), .machine(.otherKey), .machine(.otherLabel):
-            (effect, traffic) = (.drop, .both)
+            effect = .drop
+            traffic = .both
         case .machine: return []
         }
         let ways =

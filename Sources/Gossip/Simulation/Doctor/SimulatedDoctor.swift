@@ -25,7 +25,9 @@ package struct SimulatedDoctor {
     private init(_ draw: DoctorDraw) {
         self.draw = draw
         var settings = ClusterSettings(nodes: draw.members)
-        (settings.measuresLinks, settings.followsViews, settings.checksEvery) = (true, false, 0)
+        settings.measuresLinks = true
+        settings.followsViews = false
+        settings.checksEvery = 0
         settings.membership.detectsCrashes = true
         for (number, fault) in draw.faults.enumerated() {
             for period in fault.periods(until: draw.end) {
@@ -114,7 +116,8 @@ package struct SimulatedDoctor {
         let tasks = round.compactMap { name, targets in
             Int(name).map { (tester: $0, targets: targets.compactMap { Int($0) }) }
         }.sorted { $0.tester < $1.tester }
-        var (answered, longest) = (Set<Int>(), Duration.zero)
+        var answered = Set<Int>()
+        var longest = Duration.zero
         for (tester, targets) in tasks {
             var call = ModelledConnection(from: draw.asker, to: tester, limit: Self.roundTime)
             let known = cluster.nodes[tester].links?.states ?? [:]
@@ -159,7 +162,8 @@ package struct SimulatedDoctor {
 
     private mutating func trial(from: Int, to: Int, _ size: TrialSize) -> LinkTrial {
         var trial = LinkTrial()
-        (trial.small.sent, trial.large.sent) = (size.smallPings, size.largePings)
+        trial.small.sent = size.smallPings
+        trial.large.sent = size.largePings
         for index in 0..<size.smallPings + size.largePings {
             let isLarge = index >= size.smallPings
             let there = cluster.network.fate(
@@ -184,7 +188,8 @@ package struct SimulatedDoctor {
         trial.isHeard = trial.roundTrip != nil || sends && arrives
         let small = ping(from: from, to: to, Array(repeating: 70, count: size.segments), size)
         let bulk = Array(repeating: ModelledConnection.fullSegment, count: 7)
-        (trial.connection, trial.bulk) = (small.result, ping(from: from, to: to, bulk, size).result)
+        trial.connection = small.result
+        trial.bulk = ping(from: from, to: to, bulk, size).result
         if small.connection.roundTrip != nil, small.result != .refused {
             let lost = small.connection.retransmissions
             trial.segments = PacketTally(sent: size.segments + lost, lost: lost)

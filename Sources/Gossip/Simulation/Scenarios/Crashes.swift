@@ -16,7 +16,8 @@ package struct CrashScenario: Equatable, Sendable {
     package let detectsCrashes: Bool
 
     package init(nodes: Int, samples: Int, detectsCrashes: Bool) {
-        (self.nodes, self.detectsCrashes) = (nodes, detectsCrashes)
+        self.nodes = nodes
+        self.detectsCrashes = detectsCrashes
         self.samples = min(samples, nodes / 2)
     }
 
@@ -27,7 +28,8 @@ package struct CrashScenario: Equatable, Sendable {
         var cluster = Cluster(settings, seed: seed)
         var random = SplitMix64(seed: ~seed)
         let crashing = Array(0..<nodes).shuffled(using: &random).prefix(samples)
-        (cluster.keepsChanges, cluster.watched) = (true, Set(crashing))
+        cluster.keepsChanges = true
+        cluster.watched = Set(crashing)
         var times: [Duration] = []
         for node in crashing {
             cluster.run(to: cluster.now + .seconds(2) + random.part(of: .seconds(1)))
@@ -72,7 +74,8 @@ package struct FalseDeathScenario: Equatable, Sendable {
     package let disturbances: [Disturbance]
 
     package init(detectsCrashes: Bool, disturbances: [Disturbance] = Disturbance.allCases) {
-        (self.detectsCrashes, self.disturbances) = (detectsCrashes, disturbances)
+        self.detectsCrashes = detectsCrashes
+        self.disturbances = disturbances
     }
 
     package func run(seed: UInt64) -> FalseDeaths {

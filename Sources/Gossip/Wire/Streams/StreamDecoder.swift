@@ -186,7 +186,9 @@ package struct StreamDecoder {
 
     private func openedEnvelope() throws(StreamError) -> [UInt8]? {
         guard let encryption else { throw .encrypted }
-        let (offset, limits, label) = (offset, limits, labels.label)
+        let offset = offset
+        let limits = limits
+        let label = labels.label
         return try buffer.span.bytes.withUnsafeBytes { (bytes) throws(StreamError) -> [UInt8]? in
             let rest = UnsafeRawBufferPointer(rebasing: bytes[offset...])
             guard rest.count >= SealedFrame.headerBytes else { return nil }

@@ -93,7 +93,8 @@ extension Span<UInt8> {
     /// Removes spaces and tabs from the ends of `range` (OWS, RFC 9110 §5.6.3).
     @inline(__always)
     func trimmed(_ range: Range<Int>) -> Range<Int> {
-        var (start, end) = (range.lowerBound, range.upperBound)
+        var start = range.lowerBound
+        var end = range.upperBound
         while start < end, self[start] == ASCII.space || self[start] == ASCII.tab { start += 1 }
         while start < end, self[end - 1] == ASCII.space || self[end - 1] == ASCII.tab { end -= 1 }
         return start..<end

@@ -87,7 +87,8 @@ enum NameKind: UInt8 {
     @inline(__always)
     static func token(startOf bytes: borrowing Span<UInt8>) -> (length: Int, isAlias: Bool) {
         ofBytes.withUnsafeBufferPointer { table in
-            var (length, isAlias): (Int, Bool) = (0, false)
+            var length: Int = 0
+            var isAlias: Bool = false
             while length < bytes.count {
                 let kind: NameKind = table[Int(bytes[unchecked: length])]
                 if kind != .plain {
@@ -122,13 +123,13 @@ extension HeaderFields {
 
     /// Removes the aliases of names that are present with hyphens.
     package mutating func removeAliasesOfPresentNames() {
-        let present: Set<[UInt8]> = Set(entries.lazy.filter { [self] in !isAlias($0) }.map(folded))
+        let present = Set<[UInt8]>(entries.lazy.filter { [self] in !isAlias($0) }.map(folded))
         removeEntries { $0.isAlias($1) && present.contains($0.folded($1)) }
     }
 
     /// Removes the fields that `head` has too, or names in `Connection`, and their aliases.
     package mutating func removeAll(namedIn head: HeaderFields) {
-        let names: Set<[UInt8]> = Set(
+        let names = Set<[UInt8]>(
             head.entries.map(head.folded) + head.connectionOptions.map { $0.map(FieldNames.folded) }
         )
         removeEntries { names.contains($0.folded($1)) }

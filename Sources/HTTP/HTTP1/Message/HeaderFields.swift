@@ -89,7 +89,8 @@ package struct HeaderFields: Sendable {
 
     /// Compares lengths first, because most searches find nothing.
     private func index(of name: String, from start: Int = 0) -> Int? {
-        let (length, entries): (Int, Span<Entry>) = (name.utf8.count, entries.span)
+        let length: Int = name.utf8.count
+        let entries: Span<Entry> = entries.span
         var index: Int = start
         while index < entries.count {
             if entries[unchecked: index].nameLength == length, has(entries[index], name) {
@@ -106,7 +107,8 @@ package struct HeaderFields: Sendable {
     }
 
     package mutating func append(_ name: String, _ value: String) {
-        var (name, value): (String, String) = (name, value)
+        var name: String = name
+        var value: String = value
         name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
     }
 

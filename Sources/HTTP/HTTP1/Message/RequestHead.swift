@@ -126,7 +126,7 @@ struct HeadParser: Equatable, Sendable {
                 guard isFirst else { throw .fieldsTooLarge(limit: limits.fieldBytes) }
                 throw .uriTooLong(limit: limits.requestLineBytes)
             case .line(let range) where isFirst:
-                let parsed: RequestLine = try RequestLine(bytes, range)
+                let parsed = try RequestLine(bytes, range)
                 guard limits.allowsLooseTargets || !parsed.target.isLoose else {
                     throw .badRequest(.target)
                 }

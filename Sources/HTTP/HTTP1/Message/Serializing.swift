@@ -51,7 +51,8 @@ extension ShortText {
             guard entry.kind != .invalid, reserved.index(of: entry, in: bytes) == nil else {
                 continue
             }
-            let (name, value): (Range<Int>, Range<Int>) = (entry.name, entry.value)
+            let name: Range<Int> = entry.name
+            let value: Range<Int> = entry.value
             put("\r\n")
             if entry.isClean, value.lowerBound == name.upperBound + 2,
                 bytes[name.upperBound] == UInt8(ascii: ":"),

@@ -25,7 +25,7 @@ package struct UpgradeOffer: Equatable, Sendable {
     ///
     /// An application that only repeats a status, such as that of a URL it has fetched, names none.
     package func isAccepted(by response: HeaderFields) -> Bool {
-        let offered: Set<String> = Set(protocols.map(Self.name))
+        let offered = Set<String>(protocols.map(Self.name))
         let chosen: [String] = Self.protocols(in: response["Upgrade"] ?? "").map(Self.name)
         return !chosen.isEmpty && offered.isSuperset(of: chosen)
     }

@@ -58,7 +58,8 @@ package struct RelayReader: Sendable {
     package mutating func next() throws(RelayFault) -> RelayEvent? {
         guard input.count > index else {
             // An idle stream keeps no buffer.
-            (input, index) = ([], 0)
+            input = []
+            index = 0
             return nil
         }
         if contentLeft > 0 { return takeContent() }

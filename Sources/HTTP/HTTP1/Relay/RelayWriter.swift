@@ -126,7 +126,8 @@ package enum RelayWriter {
     ) -> Bool {
         guard fields.count <= min(limits.fields, 0xFFFF) else { return false }
         append(UInt64(fields.count), bytes: 2, to: &frame)
-        let (storage, count) = (fields.storage.span, fields.contentBytes + 4 * fields.count)
+        let storage = fields.storage.span
+        let count = fields.contentBytes + 4 * fields.count
         guard frame.count - overhead + count <= limits.headBytes,
             fields.entries.allSatisfy({ $0.name.count <= 0xFFFF && $0.value.count <= 0xFFFF })
         else { return false }

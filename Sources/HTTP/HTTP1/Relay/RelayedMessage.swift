@@ -78,8 +78,11 @@ extension HeaderFields {
     /// `Content-Length` is left out, because the length travels in the head of the relayed message.
     /// `TE` is reduced to `trailers`. The result shares the bytes of these fields.
     package func forwardable(except names: FieldNames) -> HeaderFields {
-        let (span, all, hopByHop) = (storage.span, entries.span, Self.hopByHop)
-        var (first, takesTrailers): (Int, Bool) = (0, false)
+        let span = storage.span
+        let all = entries.span
+        let hopByHop = Self.hopByHop
+        var first: Int = 0
+        var takesTrailers: Bool = false
         while first < all.count, hopByHop.index(of: all[first], in: span) == nil,
             names.index(of: all[first], in: span) == nil
         {

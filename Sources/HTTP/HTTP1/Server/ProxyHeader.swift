@@ -60,10 +60,10 @@ package struct ProxyHeader: Equatable, Sendable {
         switch (family: bytes[13] >> 4, transport: bytes[13] & 0xF) {
         case _ where isLocal, (0, 0...2), (1...3, 0), (3, 1...2): client = nil
         case (1, 1...2) where length >= 28:
-            let port: UInt16 = UInt16(number(at: 24, bytes: 2))
+            let port = UInt16(number(at: 24, bytes: 2))
             client = .ipv4(UInt32(number(at: 16, bytes: 4)), port: port)
         case (2, 1...2) where length >= 52:
-            let port: UInt16 = UInt16(number(at: 48, bytes: 2))
+            let port = UInt16(number(at: 48, bytes: 2))
             client = .ipv6(
                 high: number(at: 16, bytes: 8),
                 low: number(at: 24, bytes: 8),

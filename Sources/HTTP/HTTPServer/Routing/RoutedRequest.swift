@@ -40,7 +40,9 @@ final class RoutedRequest: Sendable {
         fieldChange = router.fieldChange(head.fields)
         let raw = head.path
         if let sole = router.sole {
-            (route, step, group) = (sole.route, .pass(sole.handler), .open)
+            route = sole.route
+            step = .pass(sole.handler)
+            group = .open
             (path, parameters, query) = (raw, [:], Query())
             return
         }

@@ -21,7 +21,9 @@ final class ProxyHeaderReader: ReadinessHandler {
     private var timer: TimerID?
 
     init(_ socket: consuming StreamSocket, server: ServerLoop) {
-        (self.server, number, balancer) = (server, socket.number, socket.peer)
+        self.server = server
+        number = socket.number
+        balancer = socket.peer
         self.socket = consume socket
     }
 

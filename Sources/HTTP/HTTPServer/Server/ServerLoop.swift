@@ -31,7 +31,7 @@ final class ServerLoop {
 
     let mailbox: ServerMailbox
     var waitCounts: WaitCounts { mailbox.waitCounts }
-    let actions: ActionQueue = ActionQueue()
+    let actions = ActionQueue()
     /// Sessions with a parked request or a stream, by topic.
     var waiting: [TopicWaiters] = []
     var round = WakeQueue()
@@ -39,7 +39,7 @@ final class ServerLoop {
     var isHeartbeatDue = false
     var isHeartbeatSet = false
     var handshakes = HandshakeQueue()
-    var slowReaders: SlowReaders = SlowReaders()
+    var slowReaders = SlowReaders()
     var listener: Listener?
     private(set) var sessions: [SessionID: Session] = [:]
     /// The connections that wait for their PROXY header, by descriptor.

@@ -11,8 +11,8 @@ final class ServerMailbox: Sendable {
     }
 
     let remote: LoopRemote
-    let waitCounts: WaitCounts = WaitCounts()
-    private let ending: Mutex<Ending> = Mutex(Ending())
+    let waitCounts = WaitCounts()
+    private let ending = Mutex(Ending())
 
     init(on remote: LoopRemote) {
         self.remote = remote

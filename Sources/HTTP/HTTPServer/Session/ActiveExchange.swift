@@ -49,7 +49,9 @@ final class ActiveExchange: StreamedClient {
 
     /// Expects the bytes of another protocol instead of a body.
     func upgrade(idle: Duration, at now: Instant) {
-        (hasBegun, hasEnded, isUpgraded) = (true, false, true)
+        hasBegun = true
+        hasEnded = false
+        isUpgraded = true
         timeout = idle
         progress(at: now)
     }

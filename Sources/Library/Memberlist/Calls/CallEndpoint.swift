@@ -56,14 +56,14 @@ final class CallEndpoint: DeadlineHandler {
     private var isReceiving = false
     private var isSending = false
     private var readsToEnd: Bool = false
-    private var unread: ReceiveBuffer = ReceiveBuffer()
+    private var unread = ReceiveBuffer()
     /// This call's part of `PeerLane.bufferedBytes`.
     private var bufferedBytes: Int = 0 {
         didSet { if bufferedBytes != oldValue { peer?.bufferedBytes += bufferedBytes - oldValue } }
     }
     /// The reply, while the lane has no room for it.
     private var delayedReply: OutgoingReply?
-    private var unsent: SendBuffer = SendBuffer()
+    private var unsent = SendBuffer()
 
     init(_ id: CallID, _ observer: CallObserver, on peer: PeerLane?, of calls: NodeCalls) {
         self.id = id
@@ -86,14 +86,16 @@ final class CallEndpoint: DeadlineHandler {
         unsent.keepExcess(of: &order.body, isStreamed: &order.isStreamed)
         isSending = order.isStreamed
         deadline = order.timeout.map { now + $0 }
-        (failsFast, needsRoute) = (order.failsFast, order.needsRoute)
+        failsFast = order.failsFast
+        needsRoute = order.needsRoute
         if failsFast { peer?.lane.dialer.endPause(at: now) }
         route = .waiting(order)
         if let name = order.share, let peer {
             guard peer.shares.take(name, isStreamed: isSending, on: peer.lane) else {
                 return end(.overloaded)
             }
-            (share, place) = (name, (name, isSending))
+            share = name
+            place = (name, isSending)
         }
         guard !retry(at: now) else { return }
         guard peer?.wait(self) == true else { return end(.overloaded) }
@@ -168,7 +170,8 @@ final class CallEndpoint: DeadlineHandler {
         case .write(let bytes, let isLast): write(bytes, isLast: isLast)
         case .consume(let bytes): if let other { other.taken(bytes) } else { consume(bytes) }
         case .stop(let status):
-            (unread, bufferedBytes) = (ReceiveBuffer(), 0)
+            unread = ReceiveBuffer()
+            bufferedBytes = 0
             guard isReceiving else { return closeIfComplete() }
             isReceiving = false
             if let other { other.stopped(status) } else { onLane { $0.stop($1, status) } }
@@ -364,8 +367,10 @@ final class CallEndpoint: DeadlineHandler {
         if let place = place.take() {
             peer?.shares.release(place.share, isStreamed: place.isStreamed)
         }
-        (route, isPlain) = (.ended, false)
-        (unread, bufferedBytes) = (ReceiveBuffer(), 0)
+        route = .ended
+        isPlain = false
+        unread = ReceiveBuffer()
+        bufferedBytes = 0
         unsent.removePieces()
         delayedReply = nil
         cancelTimer()

@@ -134,7 +134,8 @@ extension CallOrder {
         guard !Task.isCancelled else { throw .cancelled }
         let (events, continuation) = AsyncStream<CallEvent>.makeStream()
         let handle = start(self) { continuation.yield($0) }
-        var (status, reply) = (LaneStatus.ok, BodyCollector(limit: limit))
+        var status = LaneStatus.ok
+        var reply = BodyCollector(limit: limit)
         for await event in events {
             let isComplete: Bool
             switch event {

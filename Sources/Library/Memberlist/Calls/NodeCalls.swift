@@ -47,7 +47,8 @@ final class NodeCalls {
 
     /// Returns the lane to the member of a call; `nil` if that is this node.
     private func peer(for order: CallOrder) throws(CallFailure) -> PeerLane? {
-        let (bytes, limit) = (order.method.utf8.count, LaneLimits.methodBytes)
+        let bytes = order.method.utf8.count
+        let limit = LaneLimits.methodBytes
         guard (1...limit).contains(bytes) else { throw .tooLarge(bytes: bytes, limit: limit) }
         let name = MemberName(order.member)
         guard let member = node.members[name] else { throw .unknownMember }

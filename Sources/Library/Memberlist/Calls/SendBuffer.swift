@@ -21,9 +21,11 @@ struct SendBuffer {
         guard body.count > LaneLimits.inlineBodyBytes else { return }
         let excess: [UInt8] = Array(body[LaneLimits.inlineBodyBytes...])
         body.removeSubrange(LaneLimits.inlineBodyBytes...)
-        (hasLast, isStreamed) = (!isStreamed, true)
+        hasLast = !isStreamed
+        isStreamed = true
         pieces.append(excess)
-        (count, unreported) = (excess.count, excess.count)
+        count = excess.count
+        unreported = excess.count
     }
 
     /// Counts a piece; returns `false` if it exceeds `CallHandle.writeWindow`.
@@ -60,7 +62,8 @@ struct SendBuffer {
     mutating func taken(_ bytes: Int) -> Int {
         let bytes: Int = min(bytes, count)
         let silent: Int = min(bytes, unreported)
-        (count, unreported) = (count - bytes, unreported - silent)
+        count = count - bytes
+        unreported = unreported - silent
         return bytes - silent
     }
 }

@@ -12,7 +12,7 @@ final class EvidenceCollector {
     private unowned let node: NodeLoop
     /// Members that do not answer, and what packets say of them.
     private(set) var silence = SilentMembers()
-    private(set) var mismatched: MismatchedHosts = MismatchedHosts()
+    private(set) var mismatched = MismatchedHosts()
     private var unreadable = UnreadablePackets()
     private var mergePeer: MergePeer?
 

@@ -122,7 +122,10 @@ private final class RunningTrial {
         padding: [UInt8],
         on node: NodeLoop
     ) {
-        (self.name, self.address, self.size, self.padding) = (name, address, size, padding)
+        self.name = name
+        self.address = address
+        self.size = size
+        self.padding = padding
         self.node = node
         endpoint = Endpoint(address)
         startedAt = node.loop.now

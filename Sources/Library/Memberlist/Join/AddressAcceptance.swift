@@ -45,7 +45,8 @@ final class AddressAcceptance {
             readiness.listedElsewhere == nil, case .elsewhere(let other) = listing(in: answer),
             case let members = chooseMembers(first: peer.map { Endpoint($0) }), !members.isEmpty
         else { return }
-        (begunAt, isAcceptedByAny) = (node.loop.now, false)
+        begunAt = node.loop.now
+        isAcceptedByAny = false
         let address: String = node.zones.text(of: other)
         node.readiness.listedElsewhere = address
         node.logger.info(
@@ -74,7 +75,8 @@ final class AddressAcceptance {
 
     private func ask(_ members: [Membership.Member]) {
         guard !members.isEmpty else { return finish() }
-        (unanswered, dissenters) = (members.count, [])
+        unanswered = members.count
+        dissenters = []
         for member in members {
             node.tables.read(at: node.zones.socketAddress(of: member.endpoint)) { [weak self] in
                 self?.receive($0, of: member)

@@ -26,9 +26,11 @@ struct JoinAddress: Hashable, Sendable {
         let isUnclosed = rest.hasPrefix("[") && !rest.contains("]")
         if let digits = parts.port, !isUnclosed {
             guard let port = HostPort.portNumber(digits) else { throw .invalidPort(text) }
-            (host, self.port) = (Self.stripBrackets(parts.host[...]), port)
+            host = Self.stripBrackets(parts.host[...])
+            self.port = port
         } else {
-            (host, port) = (Self.stripBrackets(rest), defaultPort)
+            host = Self.stripBrackets(rest)
+            port = defaultPort
         }
         guard !host.isEmpty else { throw .emptyHost(text) }
     }

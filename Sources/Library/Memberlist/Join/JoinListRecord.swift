@@ -59,7 +59,7 @@ struct JoinListRecord {
         var found: [Endpoint: String] = [:]
         for addresses in contacts.values {
             // A cluster on IPv4 does not answer at the IPv6 addresses of its names, and vice versa.
-            let families: Set<Int8> = Set(
+            let families = Set<Int8>(
                 addresses.filter { $0.value == .answered }.map(\.key.address.count)
             )
             for case (let endpoint, .unanswered(let reason)) in addresses

@@ -192,7 +192,8 @@ final class Joins {
         advice: String? = nil
     ) {
         guard let dial = dials.removeValue(forKey: stream) else { return }
-        let (attempt, address) = (dial.attempt, dial.address)
+        let attempt = dial.attempt
+        let address = dial.address
         var contact: JoinListRecord.Contact = .answered
         switch result {
         case .success where dial.leadsBack: attempt.fail(address, Self.isThisNode, .thisNode)

@@ -23,7 +23,7 @@ final class TableReader {
         lastNumber += 1
         let number: UInt64 = lastNumber
         do throws(Errno) {
-            let stream: OutboundStream = try OutboundStream(
+            let stream = try OutboundStream(
                 on: node.loop,
                 to: address,
                 request: node.framing.streamEncoder.request(request),

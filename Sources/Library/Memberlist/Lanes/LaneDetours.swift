@@ -122,7 +122,7 @@ package enum LaneRoute: Equatable, Sendable {
 ///
 /// A member is missing if its lane is direct, and also if no lane to it was needed.
 package final class LaneRoutes: Sendable {
-    private let routes: Mutex<[String: LaneRoute]> = Mutex([:])
+    private let routes = Mutex<[String: LaneRoute]>([:])
 
     package init() {}
 

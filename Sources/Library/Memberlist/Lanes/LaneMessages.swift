@@ -117,7 +117,9 @@ final class LaneMessages {
     func end(_ lane: borrowing Lane) -> [(frame: UInt64, copy: MessageCopy)] {
         let queues: [BatchQueue] = runs.compactMap(\.queue) + waiting
         let ended: Deque<Run> = runs
-        (runs, waiting, sent) = ([], [], 0)
+        runs = []
+        waiting = []
+        sent = 0
         for queue in queues { queue.laneEnded(lane) }
         return ended.compactMap { run in run.copy.map { (run.frames.upperBound, $0) } }
     }

@@ -20,16 +20,18 @@ final class LanePool {
     static let unprovenLimit = 64
     /// Windows that fill a link with a round trip of 80 ms, also with small messages.
     static let settings: LaneSettings = {
-        var settings: LaneSettings = LaneSettings()
+        var settings = LaneSettings()
         settings.grants.bodies = 512
         settings.grants.windowBytes = 8 << 20
-        (settings.grants.windowFrames, settings.queueFrames) = (32_768, 32_768)
+        settings.grants.windowFrames = 32_768
+        settings.queueFrames = 32_768
         return settings
     }()
     /// A gateway has a call for each stream that it relays.
     private static let gatewaySettings: LaneSettings = {
         var settings: LaneSettings = LanePool.settings
-        (settings.grants.calls, settings.grants.bodies) = (65_535, 65_535)
+        settings.grants.calls = 65_535
+        settings.grants.bodies = 65_535
         return settings
     }()
     /// Bytes that one read takes at most.
@@ -39,9 +41,9 @@ final class LanePool {
     let loop: EventLoop
     let isOn: Bool
     var choice: LaneChoice
-    private(set) lazy var detours: LaneDetours = LaneDetours(self)
-    private(set) lazy var relay: LaneRelay = LaneRelay(self)
-    var budget: BodyBudget = BodyBudget()
+    private(set) lazy var detours = LaneDetours(self)
+    private(set) lazy var relay = LaneRelay(self)
+    var budget = BodyBudget()
     var counts = LaneCounts()
     private(set) var peers: [MemberName: PeerLane] = [:]
     /// How far dropped lanes had come; a peer that was away sends its unconfirmed messages again.
@@ -201,7 +203,8 @@ final class LanePool {
             peer.lane.dialer.forgetFailures(at: now)
             peer.touch()
         }
-        (peer.losesCallsWithConnection, peer.awaitedUntil) = (false, nil)
+        peer.losesCallsWithConnection = false
+        peer.awaitedUntil = nil
         peer.capability = LaneCapability(metadata: member.metadata)
         if peer.endpoint != member.endpoint {
             // The connections to the old address are dead.

@@ -40,7 +40,7 @@ final class LaneRelay {
             connections.values.count(where: { $0.dialer == hello.name }) < Self.dialerLimit
         else { throw .busy }
         guard let onward = try? OwnedSocket(StreamSocket.connecting(to: address)) else { return }
-        let connection: RelayedConnection = RelayedConnection(of: hello.name, in: pool)
+        let connection = RelayedConnection(of: hello.name, in: pool)
         connections[ObjectIdentifier(connection)] = connection
         connection.start(from: inbound, to: onward, with: node.framing.lanes.request(opening))
     }
@@ -67,7 +67,8 @@ private final class RelayedConnection: DeadlineHandler {
     private var timer: TimerID?
 
     init(of dialer: MemberName, in pool: LanePool) {
-        (self.dialer, self.pool) = (dialer, pool)
+        self.dialer = dialer
+        self.pool = pool
         deadline = pool.now + Self.openingTime
     }
 

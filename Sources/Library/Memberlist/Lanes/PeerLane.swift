@@ -23,10 +23,10 @@ final class PeerLane: DeadlineHandler {
     unowned let pool: LanePool
     var lane: Lane
     private(set) var sockets: [LaneSocket] = []
-    let messages: LaneMessages = LaneMessages()
+    let messages = LaneMessages()
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
-    var shares: CallShares = CallShares()
+    var shares = CallShares()
     /// The peer's open calls, but for those of `NodeDelegate.relayMethods`.
     var plainCalls: Int = 0
     /// Calls and replies for which the lane had no room, oldest first.

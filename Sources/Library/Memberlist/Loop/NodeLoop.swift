@@ -44,15 +44,15 @@ final class NodeLoop {
     private(set) lazy var mismatches = MismatchLog(self)
     private(set) lazy var exchange = StateExchange(self)
     private(set) lazy var joins = Joins(self, resolver: resolver)
-    private(set) lazy var confirmations: JoinConfirmations = JoinConfirmations(self)
-    private(set) lazy var acceptance: AddressAcceptance = AddressAcceptance(self)
-    private(set) lazy var tables: TableReader = TableReader(self)
-    private(set) lazy var relay: BroadcastRelay = BroadcastRelay(self)
-    private(set) lazy var notificationOrder: NotificationOrder = NotificationOrder(self)
+    private(set) lazy var confirmations = JoinConfirmations(self)
+    private(set) lazy var acceptance = AddressAcceptance(self)
+    private(set) lazy var tables = TableReader(self)
+    private(set) lazy var relay = BroadcastRelay(self)
+    private(set) lazy var notificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
     private(set) lazy var requests = ParticipantRequests(self)
-    private(set) lazy var lanes: LaneFeed = LaneFeed(self, threads)
-    private(set) lazy var checks: LaneChecks = LaneChecks(self)
+    private(set) lazy var lanes = LaneFeed(self, threads)
+    private(set) lazy var checks = LaneChecks(self)
     private(set) lazy var serf = SerfDriver(self)
     private(set) lazy var evidence = EvidenceCollector(self)
     private(set) lazy var links = LinkMeter(self)
@@ -62,7 +62,7 @@ final class NodeLoop {
     private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
     private var publishedTableVersion: UInt64?
-    private var nameOrder: NameOrder = NameOrder()
+    private var nameOrder = NameOrder()
     private var versionBase: UInt64
 
     init(
@@ -82,7 +82,9 @@ final class NodeLoop {
         self.keyring = keyring
         self.delegate = delegate
         self.sockets = sockets
-        (published, subscribers, methods) = (node.published, node.subscribers, node.methods)
+        published = node.published
+        subscribers = node.subscribers
+        methods = node.methods
         threads = node.threads
         metrics = NodeMetrics(settings)
         startedAt = loop.now
@@ -335,7 +337,8 @@ final class NodeLoop {
         // Encryption takes room in every packet, so the first key may leave too little.
         let shortage = participant.packetShortage(overhead: changedFraming.packetEncoder.overhead)
         guard shortage <= 0 else {
-            let (bytes, least) = (settings.udpBufferSize, settings.udpBufferSize + shortage)
+            let bytes = settings.udpBufferSize
+            let least = settings.udpBufferSize + shortage
             return .failure(.packetsTooSmall(bytes: bytes, least: least))
         }
         keyring = changed

@@ -161,7 +161,8 @@ public final class Node: Sendable {
         _ traffic: [LoopThread],
         _ prepare: Preparation<Started>
     ) throws(NodeStartError) -> Started {
-        let (keyring, sockets) = (try settings.keyring(), try NodeSockets(settings))
+        let keyring = try settings.keyring()
+        let sockets = try NodeSockets(settings)
         let node = Node(settings, sockets, on: loop, beside: traffic)
         let (delegate, started) = prepare(node)
         let resident = NodeLoop(

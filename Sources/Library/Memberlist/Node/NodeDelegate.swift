@@ -97,7 +97,9 @@ package struct LaneArrivals: Sendable {
         of sender: String,
         on node: LoopRemote?
     ) {
-        (self.messages, self.sender, self.node) = (messages, sender, node)
+        self.messages = messages
+        self.sender = sender
+        self.node = node
     }
 
     /// `nil` unless `NodeDelegate.acknowledgesMessages` is set.

@@ -14,7 +14,7 @@ final class Published: Sendable {
     /// The version of the snapshot, for readers that need no more.
     private let latestVersion = Atomic<UInt64>(0)
     let latestProbes = LatestProbes(last: UInt64(max(0, WallClock.microseconds)))
-    let routes: LaneRoutes = LaneRoutes()
+    let routes = LaneRoutes()
 
     init(_ settings: NodeSettings) {
         let empty = MemberSnapshot(version: 0, localName: settings.name, members: [])

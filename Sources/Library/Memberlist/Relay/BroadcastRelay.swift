@@ -23,11 +23,11 @@ final class BroadcastRelay {
     private static let leastBytes: Int = 256
 
     private unowned let node: NodeLoop
-    private var seen: DuplicateFilter = DuplicateFilter()
+    private var seen = DuplicateFilter()
     /// The messages of this turn, by the address that they came from.
     private var pending: [Endpoint: [[UInt8]]] = [:]
     private var budget: (bytes: Int, renewedAt: Instant)
-    private var audience: Audience = Audience()
+    private var audience = Audience()
 
     init(_ node: NodeLoop) {
         self.node = node
@@ -109,7 +109,8 @@ private struct Audience {
     mutating func follow(_ participant: borrowing Participant) {
         guard version != participant.tableVersion else { return }
         version = participant.tableVersion
-        (pingdNodes, others) = ([], [])
+        pingdNodes = []
+        others = []
         let own: MemberName = participant.name
         for member in participant.members where member.name != own {
             guard member.state == .alive || member.state == .suspect else { continue }

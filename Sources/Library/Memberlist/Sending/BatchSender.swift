@@ -16,7 +16,7 @@ final class BatchSender {
     }
 
     private unowned let node: LaneLoop
-    private var batches: Slots<OutgoingBatch> = Slots()
+    private var batches = Slots<OutgoingBatch>()
 
     init(_ node: LaneLoop) { self.node = node }
 
@@ -96,10 +96,12 @@ final class BatchSender {
         let sender = node.sender
         // Looked up once: it sorts the whole table.
         lazy var others = node.members.others.map(share)
-        var (index, copies): (Int, Int) = (0, 0)
+        var index: Int = 0
+        var copies: Int = 0
         // Consecutive messages for the same recipients share one lookup.
         while index < messages.count {
-            let (first, recipients): (Int, Recipients) = (index, messages[index].recipients)
+            let first: Int = index
+            let recipients: Recipients = messages[index].recipients
             var targets: [Int] = []
             repeat {
                 do throws(SendError) {
@@ -139,7 +141,7 @@ final class BatchLoad: Sendable {
     /// Bytes of their payloads; a batch beyond is refused, unless it is the only one.
     private static let byteLimit: Int = 64 << 20
 
-    private let load: Mutex<(batches: Int, copies: Int, bytes: Int)> = Mutex((0, 0, 0))
+    private let load = Mutex<(batches: Int, copies: Int, bytes: Int)>((0, 0, 0))
 
     func take(copies: Int, bytes: Int) -> Bool {
         load.withLock { load in
@@ -212,8 +214,10 @@ final class OutgoingBatch: DeadlineHandler {
     private var timer: TimerID?
 
     init(_ order: BatchOrder, _ queues: [BatchQueue], on loop: EventLoop) {
-        (messages, confirm) = (order.messages, order.confirm)
-        (startedAt, deadline) = (loop.now, loop.now + order.timeout)
+        messages = order.messages
+        confirm = order.confirm
+        startedAt = loop.now
+        deadline = loop.now + order.timeout
         self.queues = queues
         self.loop = loop
         openQueues = queues.count

@@ -41,7 +41,8 @@ final class LocalMessages {
         _ completion: @escaping Completion
     ) -> (status: DeliveryStatus, failure: DeliveryFailure?) {
         lastNumber += 1
-        let (number, remote): (UInt64, LoopRemote) = (lastNumber, node.loop.remote)
+        let number: UInt64 = lastNumber
+        let remote: LoopRemote = node.loop.remote
         let storage: OwnMessageStorage? = node.delegate?.receive(own: messages) { isStored in
             remote.postToLanes { $0.sender.local.complete(number, isStored: isStored) }
         }

@@ -16,7 +16,7 @@ final class MessageSender {
     let batches: BatchSender
     let local: LocalMessages
     /// The copies whose packets are with the gossip thread, which has the socket.
-    private var packets: Slots<MessageCopy> = Slots()
+    private var packets = Slots<MessageCopy>()
 
     init(_ node: LaneLoop) {
         self.node = node

@@ -56,8 +56,9 @@ extension Node {
         confirm: Confirmation = .sent,
         timeout: Duration = .seconds(10)
     ) async throws(SendError) -> [Delivery] {
-        var order: SendOrder = SendOrder(to: recipients, payload: payload, timeout: timeout)
-        (order.topic, order.confirm) = (topic.name, confirm)
+        var order = SendOrder(to: recipients, payload: payload, timeout: timeout)
+        order.topic = topic.name
+        order.confirm = confirm
         return try await deliveries(of: order)
     }
 

@@ -14,7 +14,9 @@ public struct SerfEvent: Sendable, Equatable {
     public let time: UInt64
 
     init(_ event: UserEvent) {
-        (name, payload, time) = (event.name.text, event.payload, event.time)
+        name = event.name.text
+        payload = event.payload
+        time = event.time
     }
 }
 
@@ -35,7 +37,9 @@ public struct SerfQuery: Sendable {
     private let node: LoopRemote
 
     init(_ query: GossipQuery, at node: LoopRemote) {
-        (name, payload, sender) = (query.name.text, query.payload, query.askerName.text)
+        name = query.name.text
+        payload = query.payload
+        sender = query.askerName.text
         timeout = min(.nanoseconds(max(0, query.timeout)), Self.longestTimeout)
         key = query.key
         self.node = node

@@ -103,7 +103,8 @@ extension NodeSettings {
     }
 
     private var impossibleProbe: ImpossibleSetting? {
-        let (timeout, interval) = (profile.probeTimeout, profile.probeInterval)
+        let timeout = profile.probeTimeout
+        let interval = profile.probeInterval
         guard interval > .zero, timeout > interval else { return nil }
         return ImpossibleSetting(
             names: ["probeTimeout", "probeInterval"],

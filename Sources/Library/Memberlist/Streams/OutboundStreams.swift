@@ -121,7 +121,8 @@ final class OutboundStreams {
     }
 
     private func merge(_ remote: PushPull, _ exchange: Exchange) {
-        let (id, size) = (exchange.id, exchange.bytesRead)
+        let id = exchange.id
+        let size = exchange.bytesRead
         do throws(MergeRefusal) {
             try node.exchange.merge(remote, size: size, from: exchange.peer, answering: id)
         } catch {

@@ -41,12 +41,12 @@ final class LaneLoop: TurnHandler {
     var zones: LinkZones
     private(set) var framing: Framing
     /// What was counted since the last `reportFigures()`.
-    var counters: NodeCounters = NodeCounters()
+    var counters = NodeCounters()
 
-    private(set) lazy var lanes: LanePool = LanePool(self)
-    private(set) lazy var watch: LaneWatch = LaneWatch(self)
-    private(set) lazy var calls: NodeCalls = NodeCalls(self)
-    private(set) lazy var sender: MessageSender = MessageSender(self)
+    private(set) lazy var lanes = LanePool(self)
+    private(set) lazy var watch = LaneWatch(self)
+    private(set) lazy var calls = NodeCalls(self)
+    private(set) lazy var sender = MessageSender(self)
     private(set) lazy var pingPong: PingPongDriver? = delegate?.pingPong.map {
         PingPongDriver(self, $0)
     }

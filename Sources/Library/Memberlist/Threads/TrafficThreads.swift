@@ -14,8 +14,8 @@ final class TrafficThreads: Sendable {
     private static let backlogLimit: Int = 4_096
 
     let remotes: [LoopRemote]
-    let batchLoad: BatchLoad = BatchLoad()
-    private let backlog: Atomic<Int> = Atomic(0)
+    let batchLoad = BatchLoad()
+    private let backlog = Atomic<Int>(0)
 
     init(_ remotes: [LoopRemote]) { self.remotes = remotes }
 
@@ -57,7 +57,7 @@ final class TrafficThreads: Sendable {
         _ work: @escaping @Sendable (LaneLoop) -> Value,
         then completion: @escaping @Sendable ([Value]) -> Void
     ) {
-        let results: Gathering<Value> = Gathering(completion)
+        let results = Gathering<Value>(completion)
         for remote in remotes { remote.postToLanes { results.add(work($0)) } }
     }
 
@@ -72,7 +72,7 @@ final class TrafficThreads: Sendable {
 
 /// Collects values from several threads, and passes them on when the last thread lets go of it.
 final class Gathering<Value: Sendable>: Sendable {
-    private let values: Mutex<[Value]> = Mutex([])
+    private let values = Mutex<[Value]>([])
     private let completion: @Sendable ([Value]) -> Void
 
     init(_ completion: @escaping @Sendable ([Value]) -> Void) { self.completion = completion }

@@ -236,7 +236,8 @@ private struct AnswerFollower {
         var lines = (rest + bytes).split(separator: 0x0A, omittingEmptySubsequences: false)
         rest = Array(lines.popLast() ?? [])
         for line in lines where !line.isEmpty {
-            let (data, decoder) = (Data(line), JSONDecoder())
+            let data = Data(line)
+            let decoder = JSONDecoder()
             if session.format == .ndjson { session.write(json: Array(line)) }
             if let answer = try? decoder.decode(QueryAnswerBody.self, from: data) {
                 show(answer)

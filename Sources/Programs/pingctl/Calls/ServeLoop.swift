@@ -94,7 +94,8 @@ final class ServeLoop {
             waiting: Self.pollTimeout,
             margin: CommandRun.margin
         )
-        let (client, work) = (client, work)
+        let client = client
+        let work = work
         let call = try polling.advance(client.request(target, waiting: Self.pollTimeout)) {
             reply throws(PingctlError) in
             // The outer optional is `nil` before the answer, the inner one if it holds no call.

@@ -57,7 +57,8 @@ struct CertificateFolder {
         guard isNew else { return [] }
         // Fails for a folder that exists. Other failures show when a file is opened.
         _ = mkdir(folder, 0o700)
-        let (secret, open) = (folder + "/ca.key", folder + "/ca.pem")
+        let secret = folder + "/ca.key"
+        let open = folder + "/ca.pem"
         try write(authority.secret, to: secret)
         try write(authority.certificate, to: open)
         _ = chmod(open, 0o644)

@@ -149,7 +149,8 @@ final class Transfer {
 
     /// Sets the way to the node, and who is trusted there.
     private static func connect(_ handle: CURLHandle, _ request: TransferRequest) -> [CURLcode] {
-        let (server, trust) = (request.server, request.trust)
+        let server = request.server
+        let trust = request.trust
         var codes: [CURLcode] = []
         if case .unix(let path) = server {
             codes.append(ccurl_set_text(handle, CURLOPT_UNIX_SOCKET_PATH, path))

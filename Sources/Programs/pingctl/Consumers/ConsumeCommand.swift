@@ -143,13 +143,13 @@ struct ConsumeCommand: TableCommand {
         let client = try connection.client(environment: session.environment)
         CommandRun.prepare(client.pool, session.console)
         if let queue = worker.queue {
-            let link: QueueLink = QueueLink(queue, self, client, session.console)
+            let link = QueueLink(queue, self, client, session.console)
             guard command.isEmpty else { return try JobWorker(link, self, session).run() }
-            var printer: JobPrinter = JobPrinter(link, self, session)
+            var printer = JobPrinter(link, self, session)
             return try printer.run()
         }
         guard let name else { return .usage }
-        var loop: ConsumeLoop = ConsumeLoop(name, self, client, session)
+        var loop = ConsumeLoop(name, self, client, session)
         return try dead ? loop.runDeadLetters() : loop.run()
     }
 }
@@ -205,7 +205,7 @@ struct ConsumerOptions: ParsableArguments {
     ///
     /// - `margin`: is added to the lease, as far as the node allows.
     func target(of name: String, limit: Int, wait: Duration?, margin: Duration = .zero) -> String {
-        var query: QueryText = QueryText([
+        var query = QueryText([
             "consumer": name, "lease": min(lease + margin, Self.longestLease).text,
             "start": start.rawValue, "limit": "\(limit)", "wait": wait?.text,
             "pings": noPings ? "false" : nil,

@@ -27,7 +27,9 @@ struct ConsumeLoop {
         _ session: CommandContext
     ) {
         self.name = name
-        (self.options, self.client, self.session) = (options, client, session)
+        self.options = options
+        self.client = client
+        self.session = session
         polling = Polling(client, options.staying.reconnection(session.console))
         table = MessageTable(session.console)
         printer = PagePrinter(session, lease: options.consumer.lease, isFinite: options.isFinite)
@@ -58,7 +60,7 @@ struct ConsumeLoop {
     mutating func runDeadLetters() throws(PingctlError) -> ExitStatus {
         var last: UInt64 = 0
         while finished + failed < options.count ?? .max, !Signals.haveInterrupted {
-            let query: QueryText = QueryText([
+            let query = QueryText([
                 "consumer": name, "after": "\(last)", "limit": "1",
             ])
             let page = try client.ask("/messages/dead" + query.text, for: DeadLettersBody.self)

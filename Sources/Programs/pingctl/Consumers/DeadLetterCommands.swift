@@ -51,7 +51,9 @@ struct DeadLettersCommand: NodeCommand {
             dispensable: [6, 3, 4],
             tailColumns: 24
         )
-        var (place, left, isFirst) = (after, limit ?? .max, true)
+        var place = after
+        var left = limit ?? .max
+        var isFirst = true
         while left > 0 {
             let query = QueryText([
                 "consumer": consumer, "after": place.map { "\($0)" },
@@ -67,7 +69,8 @@ struct DeadLettersCommand: NodeCommand {
             }
             guard let last = letters.last else { break }
             left -= min(left, letters.count)
-            (place, isFirst) = (last.number, false)
+            place = last.number
+            isFirst = false
         }
         return .done
     }

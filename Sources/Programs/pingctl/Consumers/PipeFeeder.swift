@@ -30,7 +30,9 @@ struct PipeFeeder {
     /// - `isFinite`: whether pingctl ends by itself.
     init?(lease: Duration, isFinite: Bool) {
         guard let pipe = OutputPipe() else { return nil }
-        (self.pipe, self.lease, self.isFinite) = (pipe, lease, isFinite)
+        self.pipe = pipe
+        self.lease = lease
+        self.isFinite = isFinite
         pace = PagePace(lease: lease)
     }
 
@@ -45,9 +47,12 @@ struct PipeFeeder {
         count: Int,
         acknowledge: (Range<Int>) throws(PingctlError) -> Void
     ) throws(PingctlError) -> Int {
-        let (start, begin) = (pipe.written, ContinuousClock.now)
+        let start = pipe.written
+        let begin = ContinuousClock.now
         var ends: [Int] = Self.lineEnds(in: text, count: count)
-        var (done, reportedAt, busyAt) = (0, begin, begin)
+        var done = 0
+        var reportedAt = begin
+        var busyAt = begin
         while done < ends.count {
             let now: ContinuousClock.Instant = .now
             let offset: Int = pipe.written - start
@@ -68,7 +73,8 @@ struct PipeFeeder {
                 if read == ends.count { pace.pageWasRead(read, at: now) }
                 if read > done { try acknowledge(done..<read) }
                 if read > done { pace.roundTrip = now.duration(to: .now) }
-                (done, reportedAt) = (max(done, read), .now)
+                done = max(done, read)
+                reportedAt = .now
                 if isOver { break }
             } else {
                 OutputPipe.pause(afterWaiting: busyAt.duration(to: now))
@@ -125,7 +131,7 @@ struct PagePace {
         guard let former else { return }
         let budget: Duration = min(Self.pageTime + roundTrip * 2 * Self.growth, lease / 4)
         let interval: Duration = max(former.readAt.duration(to: now), .microseconds(1))
-        let fitting: Double = Double(min(former.count, count)) * (budget / interval)
+        let fitting = Double(min(former.count, count)) * (budget / interval)
         let most: Int = min(Self.growth * max(former.count, count), Self.largestPage)
         limit = max(1, Int(min(fitting, Double(most))))
     }

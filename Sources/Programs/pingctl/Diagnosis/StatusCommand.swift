@@ -71,7 +71,8 @@ struct StatusCommand: TableCommand {
 
     private static func report(_ status: StatusBody, for console: Console) -> String {
         var report = FindingReport(for: console, at: status.at)
-        let (node, counts) = (status.node, status.counts)
+        let node = status.node
+        let counts = status.counts
         let count = FindingReport.count(status.findings)
         report.add(Verdict(status.verdict, ok: status.ok), count)
         let place = node.address.isEmpty ? "(observer)" : "at \(node.address)"
@@ -100,7 +101,8 @@ struct StatusCommand: TableCommand {
     }
 
     private static func scope(_ reports: StatusBody.Reports) -> String {
-        let (older, missing) = (reports.older, reports.missing)
+        let older = reports.older
+        let missing = reports.missing
         return [
             "the findings of \(quantity(reports.current, "member"))",
             older.isEmpty ? nil : "with an earlier pingd: \(listed(older))",

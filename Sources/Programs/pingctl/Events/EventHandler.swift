@@ -129,7 +129,8 @@ struct EventHandler {
             after: bookmark.last ?? events.after,
             reconnection: events.staying.reconnection(session.console)
         )
-        var (handled, skipped) = (0, 0)
+        var handled = 0
+        var skipped = 0
         while !Signals.haveInterrupted {
             for event in try follower.advance() {
                 if event.type == "gap" {
@@ -222,7 +223,8 @@ enum EventVariables {
     /// Asks the node for the cause; an older node tells none.
     static func all(of event: StreamEvent, _ client: GatewayClient) -> [String: String] {
         var variables = ["PINGCTL_EVENT_ID": event.id, "PINGCTL_EVENT_TYPE": event.type]
-        let (data, decoder) = (Data(event.data), JSONDecoder())
+        let data = Data(event.data)
+        let decoder = JSONDecoder()
         if let news = try? decoder.decode(MemberEventBody.self, from: data) {
             variables["PINGCTL_EVENT_AT"] = news.at
             variables["PINGCTL_EVENT_MEMBER"] = news.member.name

@@ -245,7 +245,8 @@ struct EventTable {
     private static func parts(
         _ event: StreamEvent
     ) -> (time: String, member: String, detail: String) {
-        let (data, decoder) = (Data(event.data), JSONDecoder())
+        let data = Data(event.data)
+        let decoder = JSONDecoder()
         switch event.type {
         case "message", "ping", "pong":
             guard let message = try? decoder.decode(MessageBody.self, from: data) else { break }

@@ -104,7 +104,8 @@ struct InspectCommand: GatewayCommand {
 
     /// The addresses of all arguments, and the names that have none.
     private func resolved() -> (found: [SocketAddress], unknown: [DoctorBody.Silent]) {
-        var (found, unknown): ([SocketAddress], [DoctorBody.Silent]) = ([], [])
+        var found: [SocketAddress] = []
+        var unknown: [DoctorBody.Silent] = []
         let port = access.kind?.defaultPort ?? ClusterKind.usualPort
         for text in addresses {
             do {
@@ -124,7 +125,8 @@ struct InspectCommand: GatewayCommand {
         _ limits: WalkSettings,
         _ session: CommandContext
     ) -> (survey: ClusterSurvey, report: SurveyReport) {
-        let (state, finished) = (WalkState(), DispatchSemaphore(value: 0))
+        let state = WalkState()
+        let finished = DispatchSemaphore(value: 0)
         Task.detached {
             let result = await inspector.walk(from: addresses, limits) { progress in
                 state.progress.withLock { $0 = progress }
@@ -149,8 +151,8 @@ struct InspectCommand: GatewayCommand {
     }
 
     private final class WalkState: Sendable {
-        let progress: Mutex<WalkProgress?> = Mutex(nil)
-        let result: Mutex<(survey: ClusterSurvey, report: SurveyReport)?> = Mutex(nil)
+        let progress = Mutex<WalkProgress?>(nil)
+        let result = Mutex<(survey: ClusterSurvey, report: SurveyReport)?>(nil)
     }
 }
 

@@ -138,7 +138,8 @@ struct ClusterAccessOptions: ParsableArguments {
 
     private func trust() throws(PingctlError) -> ServerTrust {
         let authorities = try cacert.map(Self.file)
-        let (certificate, key) = (try clientCert.map(Self.file), try clientKey.map(Self.file))
+        let certificate = try clientCert.map(Self.file)
+        let key = try clientKey.map(Self.file)
         do {
             guard let certificate else { return try ServerTrust(authorities) }
             return try ServerTrust(authorities, showing: certificate, key: key)
@@ -160,7 +161,7 @@ extension ClusterKind: ExpressibleByArgument {}
 
 /// What `pingctl inspect` checks, and how far it goes.
 struct WalkOptions: ParsableArguments {
-    private static let usual: WalkSettings = WalkSettings()
+    private static let usual = WalkSettings()
 
     @Flag(
         help: ArgumentHelp(

@@ -104,8 +104,10 @@ struct InspectionBody: APIBody {
         unchecked = report.unchecked
         unseen = survey.program.map(Self.unseen) ?? []
         at = Timestamp.rfc3339(unixMilliseconds: ElapsedTime.present)
-        (asked, answered) = (report.asked, report.answered)
-        (silent, findings) = (report.silent, report.findings)
+        asked = report.asked
+        answered = report.answered
+        silent = report.silent
+        findings = report.findings
         guard let program = survey.program else { return }
         self.program = program.rawValue
         self.transport = transport?.rawValue
@@ -197,7 +199,8 @@ extension InspectionBody.Member {
 
     /// The fields of a JSON object; a value that is not a string stays JSON.
     private static func fields(of metadata: [UInt8]) throws(JSONError) -> [String: String] {
-        var (reader, fields) = (JSONReader(metadata), [String: String]())
+        var reader = JSONReader(metadata)
+        var fields = [String: String]()
         try reader.enterObject()
         while let key = try reader.nextKey() {
             let range = try reader.skip()

@@ -43,7 +43,9 @@ struct ForgetCommand: NodeCommand {
 
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var table = Table(header: ["MEMBER", "NODE", "STATUS"], for: session.console)
-        var (forgotten, refused, silent) = (0, 0, 0)
+        var forgotten = 0
+        var refused = 0
+        var silent = 0
         for name in names {
             do throws(PingctlError) {
                 let path = "/members/" + PercentEncoding.encode(name) + "/forget"

@@ -19,14 +19,16 @@ enum HostsBlock {
         if rows.last == [] { rows.removeLast() }
         let carriageReturn: [UInt8] = rows.first?.last == 0x0D ? [0x0D] : []
         var kept: [[UInt8]] = []
-        var (opened, place): (Int?, Int?) = (nil, nil)
+        var opened: Int? = nil
+        var place: Int? = nil
         for row in rows {
             let text = row.trimmed
             // The nearest beginning: what a person has put behind a mark without an end stays.
             if text.elementsEqual(begin.utf8) { opened = kept.count }
             if let start = opened, text.elementsEqual(end.utf8) {
                 kept.removeSubrange(start...)
-                (opened, place) = (nil, start)
+                opened = nil
+                place = start
             } else {
                 kept.append(row)
             }

@@ -12,7 +12,9 @@ enum MemberReport {
         _ clients: [GatewayClient],
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
-        var (shown, missing, status) = (0, 0, ExitStatus.done)
+        var shown = 0
+        var missing = 0
+        var status = ExitStatus.done
         for name in names {
             let target = "/members/" + PercentEncoding.encode(name)
             // Stands between two members.
@@ -51,7 +53,8 @@ enum MemberReport {
     }
 
     private static func facts(_ member: MemberBody) -> [[Table.Cell]] {
-        let (gossip, delegate) = (member.protocolVersions, member.delegateVersions)
+        let gossip = member.protocolVersions
+        let delegate = member.delegateVersions
         let state = Table.Cell(member.state, colour: MemberColumns.colour(of: member.state))
         var facts: [[Table.Cell]] = [
             ["name", "\(member.name)"], ["state", state],

@@ -22,10 +22,12 @@ struct BatchPoster {
     private var hasConnected: Bool = false
 
     init(_ node: GatewayClient, _ order: SendOrderText, key: String?) {
-        (self.node, self.order, self.key) = (node, order, key)
+        self.node = node
+        self.order = order
+        self.key = key
         let members = order.recipients + (order.isBestEffort ? ["\"reliable\":false"] : [])
         address = Array(members.map { $0 + "," }.joined().utf8)
-        let query: QueryText = QueryText([
+        let query = QueryText([
             "timeout": order.timeout.text, "wait": order.wait,
             "durable": order.isDurable ? "true" : nil, "ttl": order.ttl?.text,
             "follow": order.follows ? "true" : nil, "topic": order.topic,
@@ -37,7 +39,7 @@ struct BatchPoster {
     ///
     /// - `complain`: gets a sentence when the batch has to wait.
     mutating func post(_ batch: LineBatch, complain: (String) -> Void) -> Answer? {
-        let upload: Upload = Upload(
+        let upload = Upload(
             contentType: "application/x-ndjson",
             bytes: batch.body(to: address)
         )
@@ -78,7 +80,9 @@ struct BatchPoster {
                 isInDoubt = true
                 return nil
             }
-            (hasConnected, isReplay, isInDoubt) = (true, reply.isReplay, false)
+            hasConnected = true
+            isReplay = reply.isReplay
+            isInDoubt = false
             let body: BatchResultBody = try node.answer(to: reply, for: BatchResultBody.self).body
             return Answer(result: .success(body), isReplay: isReplay)
         } catch {

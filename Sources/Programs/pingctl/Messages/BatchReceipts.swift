@@ -28,7 +28,8 @@ struct BatchReceipts {
             guard let copies = try Self.copies(of: "\(id).\(line)", to: names, node, until: end)
             else {
                 let count: Int = names?.count ?? stored.pending / lines
-                (body.pending, forgotten) = (body.pending - count, forgotten + count)
+                body.pending = body.pending - count
+                forgotten = forgotten + count
                 continue
             }
             for copy in copies { add(copy, inLine: line) }

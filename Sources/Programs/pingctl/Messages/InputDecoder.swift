@@ -42,11 +42,13 @@ struct InputDecoder {
         if held.starts(with: [0xFF, 0xFE, 0, 0]) || held.starts(with: [0, 0, 0xFE, 0xFF]) {
             encoding = .invalid
         } else if held.starts(with: [0xFF, 0xFE]) || held.starts(with: [0xFE, 0xFF]) {
-            (encoding, mark) = (.utf16(high: held[0] == 0xFE ? 0 : 1), 2)
+            encoding = .utf16(high: held[0] == 0xFE ? 0 : 1)
+            mark = 2
         } else if let high = [0, 1].first(where: beginsWithWideText) {
             encoding = .utf16(high: high)
         } else {
-            (encoding, mark) = (.unchanged, held.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
+            encoding = .unchanged
+            mark = held.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
         }
         held.removeFirst(mark)
     }

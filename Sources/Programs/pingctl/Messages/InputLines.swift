@@ -22,7 +22,7 @@ final class InputLines {
     /// What `Signals.watch` returned: SIGINT and SIGTERM end a wait.
     var signals: Int32?
     private let descriptor: Int32
-    private var decoder: InputDecoder = InputDecoder()
+    private var decoder = InputDecoder()
     /// The last byte of a line.
     private var lineEnd: UInt8 = 0x0A
     private var buffer: [UInt8] = []
@@ -100,12 +100,14 @@ final class InputLines {
         }
         let sample: ArraySlice<UInt8> = buffer.prefix(Self.sampleBytes)
         guard !sample.contains(0x0A), sample.contains(0x0D) else { return }
-        (lineEnd, searched) = (0x0D, 0)
+        lineEnd = 0x0D
+        searched = 0
     }
 
     private func readMore() throws(PingctlError) {
         buffer.removeFirst(start)
-        (searched, start) = (searched - start, 0)
+        searched = searched - start
+        start = 0
         let failure = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.pieceBytes) {
             let count = read(descriptor, $0.baseAddress, $0.count)
             guard count >= 0 else { return errno }

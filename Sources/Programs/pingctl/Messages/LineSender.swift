@@ -61,7 +61,9 @@ struct LineSender<Destination: LineDestination> {
     private var doubtful: String?
 
     init(to destination: Destination, _ pool: TransferPool, _ session: CommandContext) {
-        (self.destination, self.pool, self.session) = (destination, pool, session)
+        self.destination = destination
+        self.pool = pool
+        self.session = session
         progress = ProgressBar("send", environment: session.environment)
     }
 
@@ -103,7 +105,7 @@ struct LineSender<Destination: LineDestination> {
 
     /// Sends the first lines as a batch, or makes the next attempt smaller.
     private mutating func sendBatch(from input: InputLines) throws(PingctlError) {
-        var batch: LineBatch = LineBatch(lines: lines.prefix(batchLines))
+        var batch = LineBatch(lines: lines.prefix(batchLines))
         guard var answer = post(batch) else { return }
         if case .failure(.problem(let problem)) = answer.result {
             if batch.count > 1, ["body-too-large", "batch-too-large"].contains(problem.code) {
@@ -129,7 +131,8 @@ struct LineSender<Destination: LineDestination> {
         }
         try destination.add(answer, of: batch) { [session] in Self.complain($0, session, &progress)
         }
-        (lastAnswered, doubtful) = (batch.last, nil)
+        lastAnswered = batch.last
+        doubtful = nil
         lines.removeFirst(batch.count)
         batchLines = min(2 * batchLines, Self.lineLimit)
     }

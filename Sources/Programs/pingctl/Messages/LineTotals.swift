@@ -43,7 +43,7 @@ struct LineTotals: APIBody {
         failed &+= body.failed
         pending &+= body.pending
         if let latest = body.detours {
-            let names: Set<String> = Set(latest.map(\.to))
+            let names = Set<String>(latest.map(\.to))
             detours = ((detours ?? []).filter { !names.contains($0.to) } + latest).suffix(
                 Self.resultLimit
             )
@@ -76,7 +76,7 @@ struct LineTotals: APIBody {
     }
 
     func show(in session: CommandContext) {
-        var json: JSONWriter = JSONWriter()
+        var json = JSONWriter()
         write(to: &json)
         let console: Console = session.console
         session.show(json.bytes) {

@@ -9,10 +9,11 @@ struct MessageLines: LineDestination {
     private let node: GatewayClient
     private let order: SendOrderText
     private var poster: BatchPoster
-    private var totals: LineTotals = LineTotals()
+    private var totals = LineTotals()
 
     init(_ node: GatewayClient, _ order: SendOrderText, key: String?) {
-        (self.node, self.order) = (node, order)
+        self.node = node
+        self.order = order
         poster = BatchPoster(node, order, key: key)
         resumption = key != nil && order.isDurable ? "another run sends only the rest" : nil
     }
@@ -34,7 +35,7 @@ struct MessageLines: LineDestination {
         var body: BatchResultBody = stored
         if answer.isReplay { totals.replayed = (totals.replayed ?? 0) + batch.count }
         if answer.isReplay, order.wait != nil {
-            let receipts: BatchReceipts = try BatchReceipts(
+            let receipts = try BatchReceipts(
                 of: stored,
                 lines: batch.count,
                 at: node,
@@ -73,8 +74,9 @@ struct MessageLines: LineDestination {
                 complain(SendCommand.isReplay)
                 throw .problem(batch.renumbered(problem))
             }
-            var body: BatchResultBody = BatchResultBody(id: problem.id, messages: batch.count)
-            (body.failed, body.results) = (results.count, results)
+            var body = BatchResultBody(id: problem.id, messages: batch.count)
+            body.failed = results.count
+            body.results = results
             return body
         }
     }

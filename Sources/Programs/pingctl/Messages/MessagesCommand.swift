@@ -81,7 +81,8 @@ struct MessagesCommand: TableCommand {
             InboxReader(self, client, of: clients.count > 1 ? client.server : nil, session.console)
         }
         guard clients.count == 1 else { return try merge(inboxes, pool, session) }
-        var (left, isFirst) = (limit ?? .max, true)
+        var left = limit ?? .max
+        var isFirst = true
         var table = MessageTable(session.console)
         while left > 0, !inboxes[0].isFinished {
             guard let page = try inboxes[0].nextPage(limit: left) else {
@@ -94,7 +95,8 @@ struct MessagesCommand: TableCommand {
                     table.rendered(messages, for: session.console)
                 }
             }
-            (left, isFirst) = (left - messages.count, false)
+            left = left - messages.count
+            isFirst = false
         }
         return .done
     }
@@ -109,7 +111,9 @@ struct MessagesCommand: TableCommand {
         _ pool: TransferPool,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
-        var (reading, held, left) = (inboxes, [] as [Entry], limit ?? .max)
+        var reading = inboxes
+        var held = [] as [Entry]
+        var left = limit ?? .max
         var table = MessageTable(session.console, namesNodes: true)
         while left > 0 {
             for inbox in reading {

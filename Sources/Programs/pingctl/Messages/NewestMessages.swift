@@ -40,7 +40,8 @@ struct NewestMessages {
         var page = try page(after: start)
         // Later pages come from memory, which may hold fewer messages than the journal.
         let oldest = page.oldest
-        var (numbers, place) = ([] as [UInt64], start)
+        var numbers = [] as [UInt64]
+        var place = start
         while page.next > place + 1 {
             numbers += page.messages.map(\.seq)
             place = page.next - 1

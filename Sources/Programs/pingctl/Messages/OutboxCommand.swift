@@ -5,7 +5,7 @@ import GatewayAPI
 
 /// `pingctl outbox`: the durable messages that wait at a node.
 struct OutboxCommand: ParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         name: "outbox",
         abstract: "Shows and cancels the durable messages that wait for their recipients.",
         discussion: """
@@ -22,7 +22,7 @@ struct OutboxCommand: ParsableCommand {
 
 /// `pingctl outbox list`: GET /outbox.
 struct ListOutboxCommand: NodeCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         name: "list",
         abstract: "Shows how many durable messages wait for each member, and why.",
         discussion: """
@@ -66,7 +66,7 @@ struct ListOutboxCommand: NodeCommand {
 
 /// `pingctl outbox cancel`: DELETE /outbox/{name}.
 struct CancelOutboxCommand: NodeCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         name: "cancel",
         abstract: "Deletes the durable messages that wait at this node for a member.",
         discussion: """

@@ -186,7 +186,8 @@ struct SendCommand: NodeCommand {
     }
 
     private func refuseOptionsOfMessages() throws {
-        let (anyWorker, stored) = ("any worker may take a job", "a job is always stored on disk")
+        let anyWorker = "any worker may take a job"
+        let stored = "a job is always stored on disk"
         let options: [(name: String, isGiven: Bool, reason: String)] = [
             ("--to", !to.isEmpty, anyWorker), ("--owner", owner != nil, anyWorker),
             ("--near", near != nil, anyWorker), ("--service", candidates.service != nil, anyWorker),

@@ -111,7 +111,8 @@ private struct KeyRotation {
         _ answer: GatewayClient.DecodedReply<ClusterKeysBody>,
         _ step: String
     ) -> Bool {
-        let (body, session) = (answer.body, session)
+        let body = answer.body
+        let session = session
         // A node that has restarted meanwhile may know none of them, and call the step complete.
         let missing = Set(before.members.map(\.name)).subtracting(body.members.map(\.name))
         session.show(answer.bytes) {

@@ -48,12 +48,15 @@ enum DisplayWidth {
 
     private static func pieces(of word: Substring, to limit: Int) -> [Substring] {
         guard limit > 1, columns(of: String(word)) > limit else { return [word] }
-        var (pieces, start, width) = ([] as [Substring], word.startIndex, 0)
+        var pieces = [] as [Substring]
+        var start = word.startIndex
+        var width = 0
         for index in word.indices {
             let columns = columns(of: word[index])
             if width + columns > limit, index > start {
                 pieces.append(word[start..<index])
-                (start, width) = (index, 0)
+                start = index
+                width = 0
             }
             width += columns
         }

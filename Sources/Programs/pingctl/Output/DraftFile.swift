@@ -66,7 +66,8 @@ final class DraftFile {
             guard number >= 0 else { throw .unwritableFile(path: draft, errno: errno) }
             // A file system without locks is still written to.
             while flock(number, LOCK_EX) != 0, errno == EINTR {}
-            var (held, named) = (stat(), stat())
+            var held = stat()
+            var named = stat()
             // The process that had the lock has renamed or removed this file.
             if fstat(number, &held) == 0, lstat(draft, &named) != 0 || held.st_ino != named.st_ino {
                 close(number)

@@ -32,9 +32,11 @@ extension Table {
         /// The width that two thirds of the cells do not exceed.
         var usual: Int {
             let all = counts.values.reduce(0, +)
-            var (width, count) = (0, 0)
+            var width = 0
+            var count = 0
             for entry in counts.sorted(by: { $0.key < $1.key }) where count * 3 < all * 2 {
-                (width, count) = (entry.key, count + entry.value)
+                width = entry.key
+                count = count + entry.value
             }
             return max(header, reserved, width)
         }

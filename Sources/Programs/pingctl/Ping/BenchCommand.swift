@@ -214,7 +214,8 @@ struct LatencyReport {
     var bars: [Bar] {
         guard let most = times.last else { return [] }
         var bars: [Bar] = []
-        var (power, step) = (Duration.microseconds(10), 0)
+        var power = Duration.microseconds(10)
+        var step = 0
         var place = 0
         while true {
             let limit = power * [1, 2, 5][step]

@@ -79,7 +79,8 @@ struct PingCommand: TableCommand {
         let clients = try connection.clients(environment: session.environment)
         let pool = clients[0].pool
         pool.output = session.console
-        var (runs, failures) = ([] as [PingRun], 0)
+        var runs = [] as [PingRun]
+        var failures = 0
         for client in clients {
             do throws(PingctlError) {
                 let recipients = try recipients(client, session)
@@ -128,7 +129,8 @@ struct PingCommand: TableCommand {
         _ pool: TransferPool,
         _ session: CommandContext
     ) throws(PingctlError) -> PingctlError? {
-        var (going, last) = (runs, nil as PingctlError?)
+        var going = runs
+        var last = nil as PingctlError?
         while !going.isEmpty, !Signals.haveInterrupted {
             for run in going {
                 do throws(PingctlError) {
@@ -192,7 +194,8 @@ private enum PingLine {
         on ping: PingTracker.Ping,
         within wait: Duration
     ) -> String {
-        let (member, sequence) = (ping.member, "seq=\(ping.sequence)")
+        let member = ping.member
+        let sequence = "seq=\(ping.sequence)"
         return switch verdict {
         case .answer(_, let time):
             "pong from \(member): \(sequence) value=\(ping.answer) "

@@ -107,8 +107,11 @@ struct RoundTripTimes: Equatable {
     mutating func add(_ time: Duration) {
         var one = RoundTripTimes()
         let microseconds = time / .microseconds(1)
-        (one.count, one.least, one.most) = (1, time, time)
-        (one.sum, one.squares) = (microseconds, microseconds * microseconds)
+        one.count = 1
+        one.least = time
+        one.most = time
+        one.sum = microseconds
+        one.squares = microseconds * microseconds
         add(one)
     }
 

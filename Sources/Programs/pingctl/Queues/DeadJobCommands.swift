@@ -52,7 +52,9 @@ struct DeadJobsCommand: NodeCommand {
             dispensable: [4, 2, 3],
             tailColumns: 24
         )
-        var (place, left, isFirst) = (after, limit ?? .max, true)
+        var place = after
+        var left = limit ?? .max
+        var isFirst = true
         var notKnown: Set<String> = []
         while left > 0 {
             let query = QueryText(["after": place, "limit": "\(min(left, Self.pageLimit))"])
@@ -69,7 +71,8 @@ struct DeadJobsCommand: NodeCommand {
             }
             guard let last = jobs.last else { break }
             left -= min(left, jobs.count)
-            (place, isFirst) = (last.id, false)
+            place = last.id
+            isFirst = false
         }
         return QueuesCommand.report(notKnown: notKnown.sorted(), to: session.console)
     }
@@ -202,7 +205,7 @@ struct DeadJobChoice: ParsableArguments {
             }
         }
         let result: DeadJobsResultBody = try finish(action, node)
-        var json: JSONWriter = JSONWriter()
+        var json = JSONWriter()
         result.write(to: &json)
         let verb: String = action == .retry ? "retried" : "discarded"
         session.show(json.bytes) { "\(verb) \(quantity(result.done, "dead letter"))\n" }
@@ -227,7 +230,7 @@ struct DeadJobChoice: ParsableArguments {
     ) throws(PingctlError) -> ExitStatus? {
         var count: Int = count
         while true {
-            var before: Consequences = Consequences()
+            var before = Consequences()
             let letters: String = "\(quantity(count, "dead letter")) of \(name)"
             switch action {
             case .retry: before.note("this retries \(letters)")
@@ -263,7 +266,8 @@ struct DeadJobChoice: ParsableArguments {
             // The counts are another program's, and must not trap.
             sum.done &+= result.done
             sum.unknown += result.unknown
-            (sum.left, sum.after) = (result.left, result.after)
+            sum.left = result.left
+            sum.after = result.after
         } while all ? sum.after != nil : !rest.isEmpty
         return sum
     }

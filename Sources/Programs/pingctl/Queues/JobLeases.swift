@@ -130,7 +130,8 @@ final class JobLeases {
             guard due <= .now else { return }
             channel.tokens = Array(open(channel.report).keys)
         }
-        let (report, tokens) = (channel.report, channel.tokens)
+        let report = channel.report
+        let tokens = channel.tokens
         do throws(PingctlError) {
             let expired: [String]? = try channel.polling.advance(request(report, tokens)) {
                 reply throws(PingctlError) in

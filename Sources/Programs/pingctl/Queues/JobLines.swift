@@ -59,7 +59,7 @@ struct JobLines: LineDestination {
     }
 
     func showTotals(in session: CommandContext) {
-        var json: JSONWriter = JSONWriter()
+        var json = JSONWriter()
         totals.write(to: &json)
         session.show(json.bytes) {
             session.console.table(

@@ -98,7 +98,9 @@ struct JobPoster {
 
     /// - `timeout`: how long a request is repeated.
     init(_ node: GatewayClient, target: String, key: String?, timeout: Duration?) {
-        (self.node, self.target, self.timeout) = (node, target, timeout ?? Self.usualTimeout)
+        self.node = node
+        self.target = target
+        self.timeout = timeout ?? Self.usualTimeout
         isKeyGiven = key != nil
         self.key =
             key

@@ -15,7 +15,9 @@ struct JobPrinter {
     private var left: Int
 
     init(_ link: QueueLink, _ options: ConsumeCommand, _ session: CommandContext) {
-        (self.link, self.session, left) = (link, session, options.count ?? .max)
+        self.link = link
+        self.session = session
+        left = options.count ?? .max
         leases = JobLeases(link)
         source = JobSource(link)
         printer = PagePrinter(session, lease: link.lease, isFinite: options.isFinite)
@@ -56,7 +58,8 @@ struct JobPrinter {
 
     /// Returns how many jobs were shown and acknowledged.
     private mutating func show(_ page: JobSource.Page) throws(PingctlError) -> Int {
-        let (jobs, leases) = (page.body.jobs, leases)
+        let jobs = page.body.jobs
+        let leases = leases
         let rows: String = session.format == .table ? rendered(jobs) : ""
         return try printer.show(page.bytes, listing: "jobs", rows: rows, count: jobs.count) {
             range throws(PingctlError) in

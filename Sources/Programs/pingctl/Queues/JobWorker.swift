@@ -74,7 +74,9 @@ final class JobWorker {
     private var failure: PingctlError?
 
     init(_ link: QueueLink, _ options: ConsumeCommand, _ session: CommandContext) {
-        (self.link, self.options, self.session) = (link, options, session)
+        self.link = link
+        self.options = options
+        self.session = session
         leases = JobLeases(link)
         source = JobSource(link)
     }
@@ -103,7 +105,7 @@ final class JobWorker {
         if let error = failure ?? leases.failure { throw error }
         // Failed attempts are normal in a service, whose stop must not look like a crash.
         guard options.isFinite else { return .done }
-        let status: ExitStatus = ExitStatus(finished: finished, failed: failed)
+        let status = ExitStatus(finished: finished, failed: failed)
         pool.pipes = ([], [])
         return reportedAtEmpty == reported ? link.endDrain(with: status) : status
     }
@@ -166,7 +168,7 @@ final class JobWorker {
         variables["PINGCTL_JOB_ATTEMPT"] = "\(job.attempt)"
         variables["PINGCTL_JOB_ATTEMPTS"] = "\(job.attempts)"
         do {
-            let run: CommandRun = try CommandRun(
+            let run = try CommandRun(
                 options.command,
                 variables: variables,
                 input: Array(payload),
@@ -188,7 +190,8 @@ final class JobWorker {
     /// Passes the command's output on, and removes the command if it has ended.
     private func advanceCommand(at index: Int) {
         Console.writeError(running[index].run.advance())
-        let (job, run) = (running[index].job, running[index].run)
+        let job = running[index].job
+        let run = running[index].run
         session.console.write(foreign: run.child.takeOutput())
         guard run.child.ending != nil else { return }
         running.remove(at: index)

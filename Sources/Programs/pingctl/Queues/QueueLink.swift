@@ -20,8 +20,12 @@ struct QueueLink {
     private let staying: FollowOptions
 
     init(_ queue: String, _ options: ConsumeCommand, _ client: GatewayClient, _ console: Console) {
-        (self.queue, self.client, self.console) = (queue, client, console)
-        (lease, isDraining, staying) = (options.consumer.lease, options.drain, options.staying)
+        self.queue = queue
+        self.client = client
+        self.console = console
+        lease = options.consumer.lease
+        isDraining = options.drain
+        staying = options.staying
     }
 
     func request(
@@ -68,7 +72,7 @@ struct QueueLink {
         pause: Duration,
         _ complain: @escaping (String) -> Void
     ) -> Polling {
-        var reconnection: Reconnection = Reconnection(limit: limit, complain: complain)
+        var reconnection = Reconnection(limit: limit, complain: complain)
         reconnection.isPersistent = true
         reconnection.pauses = Self.shortestPause...max(pause, Self.shortestPause)
         return Polling(client, reconnection)
@@ -116,7 +120,8 @@ struct JobSource {
     /// Asks for up to `room` jobs if a request is due, and returns the answer if it has come.
     mutating func advance(room: Int) throws(PingctlError) -> Page? {
         guard isAsking || room > 0 && !isStopped else { return nil }
-        let (link, wait) = (link, isIdle ? ConsumeLoop.pollTimeout : .zero)
+        let link = link
+        let wait = isIdle ? ConsumeLoop.pollTimeout : .zero
         do throws(PingctlError) {
             let page: Page? = try polling.advance(Self.request(link, room, wait)) {
                 reply throws(PingctlError) in
@@ -137,7 +142,7 @@ struct JobSource {
     private static func request(_ link: QueueLink, _ limit: Int, _ wait: Duration)
         -> TransferRequest
     {
-        let query: QueryText = QueryText([
+        let query = QueryText([
             "limit": "\(limit)", "wait": wait.text, "lease": link.lease.text, "worker": link.worker,
         ])
         return link.request("lease", query, waiting: wait)

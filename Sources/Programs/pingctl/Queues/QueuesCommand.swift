@@ -164,7 +164,8 @@ struct DrainQueuesCommand: NodeCommand {
             for: HoldingBody.self,
             waiting: timeout
         )
-        let (jobs, onlyHere) = (answer.body.jobs, answer.body.onlyHere)
+        let jobs = answer.body.jobs
+        let onlyHere = answer.body.onlyHere
         session.show(answer.bytes) {
             guard jobs > 0 else { return "drained; no job is left on this node's disk\n" }
             let left: String = "this node's disk still has \(quantity(jobs, "job"))"

@@ -157,7 +157,7 @@ extension GatewayClient {
         hasCrashed: Bool = false,
         isStopping: Bool = false
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
-        let query: QueryText = QueryText([
+        let query = QueryText([
             "timeout": wait.text, "endStreams": endStreams?.text,
             "crashed": hasCrashed ? "true" : nil, "stopping": isStopping ? "true" : nil,
         ])

@@ -46,7 +46,9 @@ struct RunRegistration {
             "{port}",
             with: "\(address.port)"
         )
-        (self.options, self.node, self.console) = (options, node, console)
+        self.options = options
+        self.node = node
+        self.console = console
         self.address = "\(options.scheme)://\(address)"
         mustReplace = options.instance.replace
         id = RunID(replaces: options.instance.replace, port: address.port)
@@ -122,7 +124,8 @@ struct RunRegistration {
         // After an error, the response 201 may have been lost.
         if answer.status == 201 || registeredAt == nil || trouble != nil {
             isOutOfOrder = registeredAt != nil
-            (registeredAt, laterRuns) = (.now, nil)
+            registeredAt = .now
+            laterRuns = nil
         }
         return answer.body
     }
@@ -194,8 +197,7 @@ struct RunID: Comparable {
         var now = timespec()
         clock_gettime(CLOCK_REALTIME, &now)
         time = Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
-        let digits: String =
-            String(repeating: "0", count: Self.timeDigits) + String(time, radix: 36)
+        let digits = String(repeating: "0", count: Self.timeDigits) + String(time, radix: 36)
         text = "\(replaces ? "deploy" : "run")-\(digits.suffix(Self.timeDigits))-\(port)"
         self.replaces = replaces
     }
@@ -207,7 +209,9 @@ struct RunID: Comparable {
         guard parts.count == 3, ["run", "deploy"].contains(parts[0]), UInt16(parts[2]) != nil,
             parts[1].count == Self.timeDigits, parts[1] < "2", let time = Int64(parts[1], radix: 36)
         else { return nil }
-        (self.text, self.time, replaces) = (text, time, parts[0] == "deploy")
+        self.text = text
+        self.time = time
+        replaces = parts[0] == "deploy"
     }
 
     static func < (one: Self, other: Self) -> Bool {

@@ -82,7 +82,7 @@ struct ListServicesCommand: NodeCommand {
         _ node: GatewayClient,
         _ session: CommandContext
     ) {
-        var traffic: TrafficColumns = TrafficColumns(nil)
+        var traffic = TrafficColumns(nil)
         session.show(bytes, listing: field) {
             if !services.isEmpty {
                 traffic = TrafficColumns(try? node.ask("/traffic", for: TrafficBody.self).body)

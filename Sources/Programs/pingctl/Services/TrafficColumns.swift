@@ -45,7 +45,7 @@ struct TrafficColumns {
     }
 
     private func totals(of services: [ServiceBody]) -> [TrafficBody.Row] {
-        let names: Set<String> = Set(services.map(\.name))
+        let names = Set<String>(services.map(\.name))
         return body?.services.filter { names.contains($0.service) } ?? []
     }
 

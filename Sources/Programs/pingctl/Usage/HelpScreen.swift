@@ -15,7 +15,8 @@ enum HelpScreen {
     }
 
     private static func usage(_ line: Substring) -> String {
-        var (words, isOption) = ([] as [Substring], false)
+        var words = [] as [Substring]
+        var isOption = false
         for word in line.split(separator: " ") {
             isOption = isOption || word.hasPrefix("[-")
             if !isOption { words.append(word) }

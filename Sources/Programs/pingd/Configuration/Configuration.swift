@@ -39,7 +39,7 @@ struct Configuration: Sendable {
     var keyring: [[UInt8]] = []
     var pingPong = PingPongSettings(interval: nil, answers: true, transcript: { _ in })
 
-    var observing: Observing = Observing()
+    var observing = Observing()
 
     /// The settings of the gateway, except for those that `gatewaySettings` adds.
     var gateway = GatewaySettings(version: ProgramVersion.text)
@@ -52,8 +52,8 @@ struct Configuration: Sendable {
     /// `nil` if the API's own address is that of the applications, too.
     var proxyAddress: ProxyAddress?
     /// The services, except for what `serviceSettings` adds.
-    var services: ServiceSettings = ServiceSettings()
-    var serviceOptions: ServiceOptions = ServiceOptions()
+    var services = ServiceSettings()
+    var serviceOptions = ServiceOptions()
     var forwards: [Forward] = []
     var isForwardInsecure: Bool = false
     private var givenShutdownTimeout: Duration?
@@ -67,10 +67,10 @@ struct Configuration: Sendable {
     var streamTimeout: Duration { givenShutdownTimeout ?? .seconds(5) }
 
     /// What visitors get; `preparePublic()` adds the listeners and the certificates.
-    var published: PublicSettings = PublicSettings()
+    var published = PublicSettings()
     var publicListeners: [PublicListenAddress] = []
     var publicCertificates: [PublicCertificates.Entry] = []
-    var acme: ACMEOptions = ACMEOptions()
+    var acme = ACMEOptions()
 
     /// `nil` for a node that answers no DNS queries.
     var dnsAddress: AddressText?
@@ -171,7 +171,8 @@ struct Configuration: Sendable {
             )
         }
         try checkServices()
-        let (alone, all) = (metadata(announcing: nil).count, announcedMetadata.count)
+        let alone = metadata(announcing: nil).count
+        let all = announcedMetadata.count
         guard all <= TagMetadata.limitBytes else {
             let fits = alone <= TagMetadata.limitBytes
             throw refuse(
@@ -309,7 +310,8 @@ extension Configuration {
             joinOnce && !isObserver ? .joinOnce : discover == nil ? .joinList : .discovery
         settings.announces = true
         settings.hasLanes = node.lanes
-        (settings.envelope.label, settings.envelope.encrypts) = (node.label, node.verifyOutgoing)
+        settings.envelope.label = node.label
+        settings.envelope.encrypts = node.verifyOutgoing
         return settings
     }
 

@@ -28,7 +28,7 @@ enum ForwardText {
 
     private static func forward(_ text: String) throws(SettingError) -> Forward {
         let parts: [String] = text.parts(separatedBy: "=").map(\.trimmed)
-        let standard: AddressText = AddressText(address: "127.0.0.1", port: 0)
+        let standard = AddressText(address: "127.0.0.1", port: 0)
         guard parts.count == 2, let service = ServiceName(parts[1]),
             let given = try? AddressText(parts[0], standard: standard),
             given.port != 0 || parts[0].hasSuffix(":0"),
@@ -46,7 +46,7 @@ extension Configuration {
         guard !forwards.isEmpty else { return nil }
         guard node.lanes else { return "connections travel over lanes; leave out --no-lanes" }
         for forward in forwards {
-            let address: AddressText = AddressText(forward.address)
+            let address = AddressText(forward.address)
             guard forward.address.isLoopback || isForwardInsecure else {
                 return "every machine that reaches \(address) could use \(forward.service) "
                     + "without a token; listen on 127.0.0.1, or add --forward-insecure"

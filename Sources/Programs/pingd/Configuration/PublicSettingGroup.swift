@@ -101,7 +101,7 @@ enum PublicSettingGroup: SettingGroup {
             ),
     ]
 
-    private static let listeners: SettingKind<[PublicListenAddress]> = SettingKind(
+    private static let listeners = SettingKind<[PublicListenAddress]>(
         form: .list,
         valueName: "addr:port",
         read: { texts, configuration throws(SettingError) in
@@ -135,7 +135,7 @@ enum PublicSettingGroup: SettingGroup {
     }
 
     private static func proxies(_ texts: [String]) throws(SettingError) -> TrustedProxies {
-        var proxies: TrustedProxies = TrustedProxies()
+        var proxies = TrustedProxies()
         for text in try PlainText.items(texts) {
             let single: String = text + (text.contains(":") ? "/128" : "/32")
             if let network = NetworkPrefix(cidr: text) ?? NetworkPrefix(cidr: single) {
@@ -183,7 +183,7 @@ struct PublicListenAddress: Equatable, Sendable {
     init(_ text: String, sockets: PassedSockets) throws(SettingError) {
         let scheme: String = ["http://", "https://"].first { text.hasPrefix($0) } ?? ""
         isSecure = scheme == "https://"
-        let standard: AddressText = AddressText(address: "0.0.0.0", port: isSecure ? 443 : 80)
+        let standard = AddressText(address: "0.0.0.0", port: isSecure ? 443 : 80)
         address = try HTTPAddress(
             String(text.dropFirst(scheme.count)),
             sockets: sockets,
@@ -303,7 +303,7 @@ extension Configuration {
                 "public-acme no longer gets a certificate for \(host); restore it, or restart pingd"
             )
         }
-        let shown: HostCertificates = HostCertificates(
+        let shown = HostCertificates(
             former.publicFiles.compactMap { try? ServerIdentity($0, at: nil) }
         )
         if let host = missing.first(where: shown.cover) {

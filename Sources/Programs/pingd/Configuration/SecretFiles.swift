@@ -141,7 +141,7 @@ enum TokenFile {
             return BearerToken(Array(token), for: try permissions(in: permitted))
         }
         let others: String = parts[0].dropLast("deploy".count).trimmed
-        var deployer: BearerToken = BearerToken(
+        var deployer = BearerToken(
             Array(token),
             for: others.isEmpty ? [] : try permissions(in: others)
         )

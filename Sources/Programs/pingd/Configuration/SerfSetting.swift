@@ -98,7 +98,8 @@ struct SerfSetting {
         prefix: String
     ) -> String? {
         guard !found.isEmpty else { return nil }
-        var (replaced, dropped): ([String], [String]) = ([], [])
+        var replaced: [String] = []
+        var dropped: [String] = []
         for (given, counterpart) in found {
             switch counterpart {
             case .setting(let name, let value):

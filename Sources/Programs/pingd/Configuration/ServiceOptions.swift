@@ -70,7 +70,7 @@ struct ServiceOptions: Sendable {
     }
 
     func check(against definitions: [InstanceDefinition]) throws(Mistake) {
-        let known: Set<InstanceScope> = Set(definitions.flatMap(Self.scopes))
+        let known = Set<InstanceScope>(definitions.flatMap(Self.scopes))
         for option in InstanceOption.allCases {
             let unknown: [InstanceScope] = self[option].keys.compactMap(\.self).filter {
                 !known.contains($0)
@@ -97,7 +97,8 @@ struct ServiceOptions: Sendable {
         let isTime: Bool = option == .checkInterval || option == .checkTimeout
         var values: Values = [:]
         for text in texts {
-            var (scope, value): (InstanceScope?, String) = (nil, text)
+            var scope: InstanceScope? = nil
+            var value: String = text
             if !isTime || text.contains("=") {
                 (scope, value) = try InstanceScope.pair(
                     text,
@@ -128,10 +129,10 @@ extension InstanceOption {
 
 extension Setting {
     /// The names of the settings whose values begin with an `InstanceScope`, except `service`.
-    static let ofInstances: Set<String> = Set(InstanceOption.allCases.map(\.settingName))
+    static let ofInstances = Set<String>(InstanceOption.allCases.map(\.settingName))
 
     init(_ option: InstanceOption, _ valueName: String, default text: String = "") {
-        let kind: SettingKind<ServiceOptions.Values> = SettingKind(
+        let kind = SettingKind<ServiceOptions.Values>(
             form: .list,
             valueName: valueName,
             read: { texts, configuration throws(SettingError) in

@@ -47,7 +47,7 @@ enum ServiceRuleText {
 
     /// Why a rule seems to be for the wrong name; `nil` if none does.
     static func mistake(in settings: ServiceSettings) -> String? {
-        let known: Set<ServiceName> = Set(settings.definitions.map(\.name))
+        let known = Set<ServiceName>(settings.definitions.map(\.name))
         let unruled: [String] = known.subtracting(settings.rules.keys).map(\.text).sorted()
         let mayRegister: Bool = !settings.registrable.isEmpty
         for name in settings.rules.keys.sorted() where !known.contains(name) {

@@ -106,7 +106,7 @@ enum ServiceSettingGroup: SettingGroup {
             }
             definition.id =
                 scope.id ?? (counts[scope] == 1 ? .standard : id(of: definition.address))
-            let full: InstanceScope = InstanceScope(service: scope.service, id: definition.id)
+            let full = InstanceScope(service: scope.service, id: definition.id)
             guard seen.insert(full).inserted else {
                 throw SettingError("the instance \(full) is given twice; remove one")
             }
@@ -116,7 +116,7 @@ enum ServiceSettingGroup: SettingGroup {
 
     /// `HOST-PORT`, or a hash if the address has other characters than an id.
     private static func id(of address: UpstreamAddress) -> InstanceID {
-        var hash: FNVHash = FNVHash()
+        var hash = FNVHash()
         hash.add("\(address)".utf8)
         return address.server.flatMap { InstanceID("\($0.host)-\($0.port)") }
             ?? InstanceID(hash.value.hexadecimal(digits: 16)) ?? .standard
@@ -153,7 +153,8 @@ extension Configuration {
         settings.definitions = services.definitions.map {
             (try? serviceOptions.applied(to: $0)) ?? $0
         }
-        (settings.upstream, settings.defaults) = (proxy.upstream, serviceOptions.defaults)
+        settings.upstream = proxy.upstream
+        settings.defaults = serviceOptions.defaults
         settings.listeners = [HostPort.text(host: bind.address, port: bind.port)]
         settings.gossipHost = advertise?.address ?? (bind.isUnspecified ? nil : bind.address)
         settings.trust = proxy.trust

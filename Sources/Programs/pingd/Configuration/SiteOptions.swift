@@ -30,7 +30,7 @@ enum SiteOptions {
 
     /// Reads texts like `503=busy.html` and `example.com/maintenance=soon.html`, and their files.
     static func pages(_ texts: [String]) throws(SettingError) -> ErrorPages {
-        var pages: ErrorPages = ErrorPages()
+        var pages = ErrorPages()
         for text in texts {
             let (place, path) = try pair(text, like: "503=/etc/pingd/503.html")
             let names: [String] = place.parts(separatedBy: "/", atMost: 2)

@@ -36,7 +36,8 @@ struct AddressText: Equatable, Sendable {
         guard !text.isEmpty else { throw .empty }
         guard !text.contains("://") else { throw .notAnAddress(url: text, like: standard) }
         let parts = HostPort(typed: Self.isPort(text) ? ":\(text)" : text[...])
-        let (host, port) = (parts.host, parts.port)
+        let host = parts.host
+        let port = parts.port
         guard host.hasPrefix("[") || !host.contains(":") else {
             throw SettingError(
                 "\(text.quoted) is ambiguous; put the IPv6 address in brackets, like [::1]:7946"
@@ -213,7 +214,8 @@ enum JoinText {
         guard !text.contains("://") else { throw .notAnAddress(url: text, like: .gossip) }
         let slash = text.firstIndex(of: "/")
         let parts = HostPort(typed: slash.map { text[$0...].dropFirst() } ?? text[...])
-        let (host, port) = (parts.host, parts.port)
+        let host = parts.host
+        let port = parts.port
         let isPrintable = !text.unicodeScalars.contains { $0 == " " || PrintableText.isUnsafe($0) }
         // The resolver would take a port alone for an address: 7946 for 0.0.31.10.
         guard isPrintable, slash != text.startIndex, !host.isEmpty, !host.hasPrefix("[]"),
@@ -277,7 +279,8 @@ enum TagMetadata {
             guard parts.count == 2, !parts[0].isEmpty else {
                 throw SettingError("\(pair.quoted) is not a tag; write KEY=VALUE")
             }
-            let (key, value) = (parts[0], parts[1])
+            let key = parts[0]
+            let value = parts[1]
             guard !NodeAdvertisement.reservedKeys.contains(key) else {
                 throw SettingError("the tag \(key.quoted) is pingd's own; choose another")
             }

@@ -52,7 +52,8 @@ extension Daemon {
     /// Handles events until a signal ends the program.
     private func attend(_ observer: ClusterObserver, _ gateway: Gateway) async {
         supervisor.ready(status(of: observer))
-        var (current, reloads) = (configuration, ReloadQueue())
+        var current = configuration
+        var reloads = ReloadQueue()
         for await event in events {
             switch event {
             case .stop(let signal):

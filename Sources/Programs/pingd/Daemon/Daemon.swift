@@ -31,7 +31,7 @@ struct Daemon: Sendable {
     /// Called when the node has begun to listen: from now on it must leave before the program ends.
     let whenListening: @Sendable () -> Void
     let keyringStore = KeyringStore()
-    let accessLog: AccessLogWriter = AccessLogWriter()
+    let accessLog = AccessLogWriter()
 
     /// Returns after a signal or `POST /leave`, or if the node cannot start or join.
     func run() async -> Result<DaemonExit, StartFailure> {
@@ -213,7 +213,8 @@ struct Daemon: Sendable {
         -> DaemonExit
     {
         if configuration.joinOnce {
-            let (addresses, post) = (configuration.node.join, post)
+            let addresses = configuration.node.join
+            let post = post
             Task { post(.joinEnded(await node.join(addresses))) }
         }
         let supervision =
@@ -230,7 +231,7 @@ struct Daemon: Sendable {
         }
         // With `--join-once` the node is ready when it has joined.
         if !configuration.joinOnce { supervisor.ready(status(of: node)) }
-        var reloads: ReloadQueue = ReloadQueue()
+        var reloads = ReloadQueue()
         for await event in events {
             switch event {
             case .stop(let signal):

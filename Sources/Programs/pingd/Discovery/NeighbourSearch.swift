@@ -92,7 +92,8 @@ private final class SearchLoop {
     func ask() {
         let links = subject.links
         if links.isEmpty { hear(.failed(.addressNotAvailable)) }
-        let (question, joined) = (subject.service.question, MulticastMemberships())
+        let question = subject.service.question
+        let joined = MulticastMemberships()
         for link in links {
             do throws(Errno) {
                 let sockets = try sockets(for: link.family)
@@ -103,7 +104,8 @@ private final class SearchLoop {
                 hear(.failed(error))
             }
         }
-        (memberships, hearsAnswers) = (joined, false)
+        memberships = joined
+        hearsAnswers = false
         loop.schedule(at: loop.now + pause) { [weak self] in self?.ask() }
         pause = min(pause * 2, Self.longestPause)
     }
@@ -219,11 +221,14 @@ private struct Link {
     /// `nil` for other addresses than those of IPv4.
     init?(_ address: SocketAddress) {
         guard case .ipv4 = address else { return nil }
-        (family, self.address, group) = (.ipv4, address, LinkFamily.ipv4.listener)
+        family = .ipv4
+        self.address = address
+        group = LinkFamily.ipv4.listener
     }
 
     init(interface: UInt32) {
-        (family, address) = (.ipv6, LinkFamily.ipv6.anyPort)
+        family = .ipv6
+        address = LinkFamily.ipv6.anyPort
         group = .ipv6(high: 0xFF02 << 48, low: 0xFB, port: LinkFamily.port, scope: interface)
     }
 }
@@ -289,7 +294,8 @@ extension SocketAddress {
         switch bytes.count {
         case 4: self = .ipv4(address: UInt32(number(bytes[...])), port: member.port)
         case 16:
-            let (high, low) = (number(bytes[..<8]), number(bytes[8...]))
+            let high = number(bytes[..<8])
+            let low = number(bytes[8...])
             self = .ipv6(high: high, low: low, port: member.port, scope: 0)
             guard !isLinkLocal else { return nil }
         default: return nil

@@ -20,7 +20,8 @@ final class AccessLogFile: Sendable {
     private init(_ path: String, _ descriptor: Int32) {
         var status: stat = stat()
         isRegular = fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
-        (self.path, self.descriptor) = (path, descriptor)
+        self.path = path
+        self.descriptor = descriptor
     }
 
     deinit { close(descriptor) }

@@ -26,9 +26,9 @@ final class AccessLogWriter: Sendable {
         var errno: Int32?
     }
 
-    let log: AccessLog = AccessLog()
-    private let state: Mutex<State> = Mutex(State())
-    private let queue: DispatchQueue = DispatchQueue(label: "pingd.access-log")
+    let log = AccessLog()
+    private let state = Mutex(State())
+    private let queue = DispatchQueue(label: "pingd.access-log")
 
     private var file: AccessLogFile? { state.withLock { $0.file } }
 
@@ -73,7 +73,7 @@ final class AccessLogWriter: Sendable {
     /// Writes the waiting lines, and gives up after `limit`.
     func finish(within limit: DispatchTimeInterval) {
         guard file != nil else { return }
-        let done: DispatchSemaphore = DispatchSemaphore(value: 0)
+        let done = DispatchSemaphore(value: 0)
         queue.async {
             self.write()
             done.signal()
