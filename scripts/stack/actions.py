@@ -179,8 +179,9 @@ def expire_certificate(trial: Trial, host: Host) -> None:
     settings = "/etc/pingd/pingd.yaml"
     host.run(f"""mkdir -p /etc/pingd/old; cd /etc/pingd/old
         openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout privkey.pem \\
-            -subj /CN={SITE} -addext subjectAltName=DNS:{SITE} |
-            openssl x509 -req -key privkey.pem -days -1 -copy_extensions copy -out fullchain.pem
+            -subj /CN={SITE} -addext subjectAltName=DNS:{SITE} -out request
+        openssl x509 -req -in request -key privkey.pem -days -1 -copy_extensions copy \\
+            -out fullchain.pem
         chmod 644 *.pem""")
     with shown_fault(trial, host, Harm.GATEWAY, VISITOR_SECONDS) as outage:
         host.run(f"echo 'public-cert: /etc/pingd/old' >>{settings}; systemctl reload pingd || true")

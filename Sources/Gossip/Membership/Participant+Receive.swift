@@ -66,7 +66,7 @@ extension Participant {
         }
         statistics.relaysServed += 1
         let number = nextSequenceNumber()
-        let relay = RelayTable.Relay(
+        let relay = IndirectProbes.Relay(
             requester: request.source.isUsable ? request.source : source,
             requesterName: request.sourceNode,
             sequenceNumber: request.sequenceNumber,
@@ -93,7 +93,7 @@ extension Participant {
     private mutating func testify(
         about target: MemberName,
         at endpoint: Endpoint,
-        _ relay: RelayTable.Relay,
+        _ relay: IndirectProbes.Relay,
         as number: SequenceNumber
     ) {
         guard let member = table[target], member.endpoint == endpoint else { return }
@@ -152,7 +152,7 @@ extension Participant {
 /// §5.8).
 ///
 /// All wait equally long, so the order of arrival is the order of expiry.
-struct RelayTable: Sendable {
+struct IndirectProbes: Sendable {
     struct Relay: Equatable, Sendable {
         let requester: Endpoint
         let requesterName: MemberName

@@ -43,7 +43,7 @@ package struct Participant: Sendable {
     var returnedAt: [MemberName: Instant] = [:]
     /// The last refutation that was repeated; a packet full of accusations gets one answer.
     var lastRepetition: (to: MemberName, at: Instant)?
-    var relays = RelayTable()
+    var relays = IndirectProbes()
     var ring: WatchRing
     var crashChecks = CrashChecks()
     var awaited = AwaitedMembers()

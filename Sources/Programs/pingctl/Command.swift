@@ -31,17 +31,17 @@ extension TableCommand {
 /// A subcommand that asks one node and shows its answer.
 protocol NodeCommand: TableCommand {
     /// Whether a node hands the command's requests on to another member (`--node`).
-    static var isRelayed: Bool { get }
+    static var acceptsNodeOption: Bool { get }
     func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus
 }
 
 extension NodeCommand {
-    static var isRelayed: Bool { false }
+    static var acceptsNodeOption: Bool { false }
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let client = try connection.client(
             environment: session.environment,
-            isRelayed: Self.isRelayed
+            acceptsNodeOption: Self.acceptsNodeOption
         )
         return try ask(client, session)
     }

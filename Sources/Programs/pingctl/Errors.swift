@@ -45,7 +45,7 @@ enum PingctlError: Error, Equatable {
     /// A header field that is needed for the node's own token.
     case takenField(String)
     /// `--node` for a command whose requests no node hands on.
-    case notRelayed
+    case nodeOptionRefused
     /// The node has no such path yet.
     case outdated(GatewayURL)
     /// The member that `--node` names has no such path yet.
@@ -86,7 +86,8 @@ extension PingctlError {
         case .membersUnknown, .exhausted: .tryAgain
         case .invalidURL, .unreadableFile, .fileTooLarge, .invalidToken, .unconfirmed, .invalidKey,
             .pingsItself, .invalidContexts, .unknownContext, .unwritableFile, .homeless,
-            .unrunnableCommand, .takenField, .notRelayed, .foreignBookmark, .bookmarkOfAnother,
+            .unrunnableCommand, .takenField, .nodeOptionRefused, .foreignBookmark,
+            .bookmarkOfAnother,
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
             .notUTF8, .invalidTemplate, .unusableCredentials, .otherLines, .cannotListen:
             .usage
@@ -218,7 +219,7 @@ extension PingctlError {
                 + "--port"
         case .takenField(let name):
             "the header \(name) has the token for pingd; use another one for the application"
-        case .notRelayed:
+        case .nodeOptionRefused:
             "--node does not work with this command; ask that member directly, with --url"
         case .outdated(let server):
             "\(server) does not know this request; update its pingd, or check the URL (--url)"

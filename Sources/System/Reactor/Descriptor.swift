@@ -179,7 +179,7 @@ package struct Errno: Error, Hashable, Sendable, CustomStringConvertible {
 extension Descriptor {
     /// How many descriptors the process may have open.
     package static var limit: Int {
-        var limit: rlimit = rlimit()
+        var limit = rlimit()
         getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
         return Int(clamping: limit.rlim_cur)
     }

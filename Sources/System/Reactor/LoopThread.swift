@@ -11,8 +11,8 @@ package final class LoopThread: Sendable {
     package let remote: LoopRemote
     private let name: String
     /// Taken by the new thread, because a `Poller` cannot be copied.
-    private let poller = Mutex<Poller?>
-    private let body: Mutex<Body?>(nil)
+    private let poller: Mutex<Poller?>
+    private let body = Mutex<Body?>(nil)
 
     /// `ps -L` shows the first 15 bytes of `name`.
     package init(name: String) throws(Errno) {

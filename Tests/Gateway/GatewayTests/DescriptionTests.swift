@@ -169,8 +169,8 @@ import Testing
         let ofProxy = [true, false].flatMap { isIdempotent -> [Problem] in
             failures.map { .proxy($0, "a", isIdempotent: isIdempotent) }
                 + statuses.map { .proxy($0, "a", isIdempotent: isIdempotent) }
-                + RelayRefusal.Code.allCases.map {
-                    .proxy(RelayRefusal($0, "x."), "a", isIdempotent: isIdempotent)
+                + ProxyRefusal.Code.allCases.map {
+                    .proxy(ProxyRefusal($0, "x."), "a", isIdempotent: isIdempotent)
                 }
         }
         let errors =

@@ -264,8 +264,8 @@ import Testing
         try await Proxied.run { proxied in
             proxied.served.node.script.withLock { script in
                 script.call = { _, listener in
-                    let head = RelayWriter.response(RelayedResponse(.ok, fields: [:]))!
-                    let content = RelayWriter.content(Array("half".utf8)[...])
+                    let head = ProxyFrameWriter.response(ResponseFrame(.ok, fields: [:]))!
+                    let content = ProxyFrameWriter.content(Array("half".utf8)[...])
                     listener(.reply(.ok, body: head + content, isStreamed: true))
                     listener(.ended(.forgotten))
                     return CallHandle { _ in }

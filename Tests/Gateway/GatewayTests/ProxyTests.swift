@@ -208,7 +208,7 @@ import Testing
         async throws
     {
         try await Proxied.run { proxied in
-            let refusal = RelayWriter.refusal(RelayRefusal(.timeout, "It is slow."))
+            let refusal = ProxyFrameWriter.refusal(ProxyRefusal(.timeout, "It is slow."))
             let ends: [(CallEvent, String, isKnown: Bool)] = [
                 (.ended(.unreachable), "unreachable", true),
                 (.ended(.overloaded), "overloaded", true),
@@ -237,7 +237,7 @@ import Testing
     @Test func `what the member says instead of an answer is judged`() async throws {
         try await Proxied.run { proxied in
             let served = proxied.served
-            let head = RelayWriter.response(RelayedResponse(.ok, fields: [:], length: 5))!
+            let head = ProxyFrameWriter.response(ResponseFrame(.ok, fields: [:], length: 5))!
             let replies: [(CallEvent, Int, String)] = [
                 (.reply(.unknownMethod, body: [], isStreamed: false), 404, "no-upstream"),
                 (.reply(.busy, body: [], isStreamed: false), 429, "overloaded"),
@@ -247,7 +247,7 @@ import Testing
                 (
                     .reply(
                         .ok,
-                        body: RelayWriter.refusal(RelayRefusal(.broken, "It is broken.")),
+                        body: ProxyFrameWriter.refusal(ProxyRefusal(.broken, "It is broken.")),
                         isStreamed: false
                     ), 502, "bad-upstream-answer"
                 ),
@@ -264,7 +264,7 @@ import Testing
             }
             served.node.script.withLock { script in
                 script.call = { _, listener in
-                    listener(.reply(.ok, body: head + RelayWriter.end(), isStreamed: false))
+                    listener(.reply(.ok, body: head + ProxyFrameWriter.end(), isStreamed: false))
                     return CallHandle { _ in }
                 }
             }

@@ -80,7 +80,7 @@ import Wire
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
         let head = try PublicFront(request, trusting: TrustedProxies()).head(of: request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
-        let unfiltered = RelayedRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
+        let unfiltered = RequestFrame(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admit(unfiltered, from: "old")
         #expect(admitted.request.fields["Upgrade"] == left)
     }
@@ -91,7 +91,7 @@ import Wire
     {
         let fields: HeaderFields = chosen.map { ["Upgrade": $0] } ?? [:]
         let reply = try #require(
-            RelayWriter.response(RelayedResponse(.switchingProtocols, fields: fields))
+            ProxyFrameWriter.response(ResponseFrame(.switchingProtocols, fields: fields))
         )
         let node = ScriptedNode()
         node.script.withLock { script in
@@ -128,7 +128,7 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admit(RelayedRequest(.get, "/a", fields: fields), from: "old")
+                .admit(RequestFrame(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
             #expect(passed(admitted.request.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
@@ -145,7 +145,7 @@ import Wire
         let owners: [String] = try (clients + clients).map { member, address, connection in
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
-            let head = RelayedRequest(.get, "/", fields: fields)
+            let head = RequestFrame(.get, "/", fields: fields)
             return try #require(try backend.admit(head, from: member).request.loginOwner)
         }
         #expect(Set(owners).count == clients.count)
@@ -159,10 +159,10 @@ import Wire
             seen.update { $0 = trailers }
             try connection.send("HTTP/1.1 204 No Content\r\n\r\n")
         }
-        let head = RelayedRequest(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
+        let head = RequestFrame(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
         let forged: [String] = ["X-Auth-User", "Authorization", "Cookie", "Origin", "Pingd-Key"]
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
-        let frames = try #require(RelayWriter.request(head)) + RelayWriter.end(trailers)
+        let frames = try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.end(trailers)
         let calls = try CallPair(backend(at: server.url))
         _ = calls.call(CallOrder("node2", "pingd.proxy", body: frames, timeout: nil)) { _ in }
         try eventually { seen.value != nil }

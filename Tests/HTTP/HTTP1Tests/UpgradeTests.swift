@@ -144,28 +144,31 @@ import Testing
     }
 
     @Test func `a relayed request says that it asks for another protocol`() throws {
-        let head = RelayedRequest(
+        let head = RequestFrame(
             .get,
             "/chat",
             fields: ["Upgrade": "echo"],
             length: .chunked,
             isUpgrade: true
         )
-        var reader = RelayReader(.request)
-        reader.receive(try #require(RelayWriter.request(head)) + RelayWriter.content([1, 2][...]))
+        var reader = ProxyFrameReader(.request)
+        reader.receive(
+            try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.content([1, 2][...])
+        )
         #expect(try reader.next() == .request(head))
         #expect(try reader.next() == .content([1, 2]))
     }
 
     @Test func `a relayed response is 101 only where that was asked for`() throws {
-        let head = RelayedResponse(.switchingProtocols, fields: ["Upgrade": "echo"])
-        let bytes = try #require(RelayWriter.response(head)) + RelayWriter.content([1, 2][...])
-        var reader = RelayReader(.responseToUpgrade)
+        let head = ResponseFrame(.switchingProtocols, fields: ["Upgrade": "echo"])
+        let bytes =
+            try #require(ProxyFrameWriter.response(head)) + ProxyFrameWriter.content([1, 2][...])
+        var reader = ProxyFrameReader(.responseToUpgrade)
         reader.receive(bytes)
         #expect(try reader.next() == .response(head))
         #expect(try reader.next() == .content([1, 2]))
-        var other = RelayReader(.response(isToHead: false))
+        var other = ProxyFrameReader(.response(isToHead: false))
         other.receive(bytes)
-        #expect(throws: RelayFault.invalid) { try other.next() }
+        #expect(throws: ProxyFault.invalid) { try other.next() }
     }
 }

@@ -15,7 +15,8 @@ import Testing
         ("keys -install secret", "keys install FILE"), ("info", "pingctl self"),
     ])
     func `what pingctl cannot do comes with another way`(typed: String, way: String) throws {
-        let said = try TestProgram("pingctl").run(typed.split(separator: " ").map(String.init)).errors
+        let said = try TestProgram("pingctl").run(typed.split(separator: " ").map(String.init))
+            .errors
         #expect(said.contains(way), "\(said)")
         // A secret is not repeated, as standard error may go to a log.
         #expect(!said.contains("secret"))
@@ -45,7 +46,7 @@ import Testing
         .unwritableFile(path: "x", errno: 13), .notAFile(path: "x"), .homeless,
         .noAPI(member: "x"), .strangerAnswers(member: "x", server),
         .wantsToken(member: "x", server), .cannotListen(address: "127.0.0.1:80", errno: 98),
-        .unrunnableCommand("x"), .takenField("x"), .notRelayed,
+        .unrunnableCommand("x"), .takenField("x"), .nodeOptionRefused,
         .outdated(server), .foreignBookmark(path: "x"), .bookmarkOfAnother(path: "x", node: "y"),
         .bookmarkInUse(path: "x"), .noBookmark, .certificateExists(path: "x"),
         .certificateFailed("x"), .foreignAnswer(status: 200, server),

@@ -27,7 +27,7 @@ import Testing
         Target(name: "json", check: JSONProperties.check),
         Target(name: "lines", check: JSONLinesProperties.check),
         Target(name: "lane", check: LaneProperties.check),
-        Target(name: "relay", check: RelayProperties.check),
+        Target(name: "relay", check: ProxyFrameProperties.check),
         Target(name: "dns", check: DNSProperties.check),
         Target(name: "trial-request", check: TrialRequestProperties.check),
         Target(name: "link-trial", check: LinkTrialProperties.check),

@@ -235,38 +235,38 @@ import Testing
 
     @Test(arguments: [
         (
-            RelayRefusal.Cause.member, "It does not allow this member to reach it",
+            ProxyRefusal.Cause.member, "It does not allow this member to reach it",
             "(--service-allow)."
         ),
         (.method, "It does not allow the method PUT", "(--proxy-methods)."),
         (.path, "It does not allow that path", "(--proxy-path)."),
     ])
     func `the cause of a refusal travels in the words that 0.4.0 writes and reads`(
-        cause: RelayRefusal.Cause,
+        cause: ProxyRefusal.Cause,
         clause: String,
         ending: String
     ) throws {
         let sentence = clause + " " + ending
         let frame = [5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 2] + Array(sentence.utf8)
-        #expect(RelayWriter.refusal(RelayRefusal(forbidding: cause, clause)) == frame)
-        var reader = RelayReader(.response(isToHead: false))
+        #expect(ProxyFrameWriter.refusal(ProxyRefusal(forbidding: cause, clause)) == frame)
+        var reader = ProxyFrameReader(.response(isToHead: false))
         reader.receive(frame)
-        #expect(try reader.next() == .refusal(RelayRefusal(.notAllowed, sentence, cause: cause)))
+        #expect(try reader.next() == .refusal(ProxyRefusal(.notAllowed, sentence, cause: cause)))
     }
 
     @Test func `a refusal after a response has a released code, and 0.4.0's is understood`() throws
     {
-        let own = RelayRefusal(.broken, "No.", cause: .responseBegun)
-        #expect(RelayWriter.refusal(own) == [5, 0, 0, 0, 5, 5] + Array("No. ".utf8))
+        let own = ProxyRefusal(.broken, "No.", cause: .responseBegun)
+        #expect(ProxyFrameWriter.refusal(own) == [5, 0, 0, 0, 5, 5] + Array("No. ".utf8))
         let released: [String: Bool] = [
             "The application's response is malformed (fieldsTooLarge).": true,
             "The headers of the application's response are too large; make them shorter.": true,
             "The application closed the connection before its response was complete.": false,
         ]
         for (sentence, followsResponse) in released {
-            var reader = RelayReader(.response(isToHead: false))
+            var reader = ProxyFrameReader(.response(isToHead: false))
             reader.receive([5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 5] + sentence.utf8)
-            let expected = RelayRefusal(
+            let expected = ProxyRefusal(
                 .broken,
                 sentence,
                 cause: followsResponse ? .responseBegun : nil
@@ -277,30 +277,32 @@ import Testing
 
     /// Covers the frames that a whole request and its response do not have.
     ///
-    /// `RelayTests` show that what is written is read again.
+    /// `ProxyFrameTests` show that what is written is read again.
     @Test func `the frames of the proxy have the bytes that were released`() throws {
-        let plain = RelayedRequest(.get, "/", fields: [:], length: .none)
+        let plain = RequestFrame(.get, "/", fields: [:], length: .none)
         var (waiting, upgrade) = (plain, plain)
         (waiting.length, waiting.expectsContinue) = (.known(258), true)
         (upgrade.length, upgrade.isUpgrade) = (.chunked, true)
-        let switched = RelayedResponse(HTTPStatus(101), fields: ["Upgrade": "websocket"])
-        let refusals: [String: RelayRefusal.Code] = [
+        let switched = ResponseFrame(HTTPStatus(101), fields: ["Upgrade": "websocket"])
+        let refusals: [String: ProxyRefusal.Code] = [
             "no-upstream": .noUpstream, "not-allowed": .notAllowed, "unreachable": .unreachable,
             "timeout": .timeout, "broken-answer": .broken, "overloaded": .overloaded,
             "invalid-request": .invalidRequest,
         ]
         let frames: [String: [UInt8]?] = [
-            "request": RelayWriter.request(plain),
-            "request that waits": RelayWriter.request(waiting),
-            "request for an upgrade": RelayWriter.request(upgrade),
-            "response to an upgrade": RelayWriter.response(switched),
-            "go on": RelayWriter.proceed,
-            "end with trailers": RelayWriter.end(["X-Sum": "5"]),
+            "request": ProxyFrameWriter.request(plain),
+            "request that waits": ProxyFrameWriter.request(waiting),
+            "request for an upgrade": ProxyFrameWriter.request(upgrade),
+            "response to an upgrade": ProxyFrameWriter.response(switched),
+            "go on": ProxyFrameWriter.proceed,
+            "end with trailers": ProxyFrameWriter.end(["X-Sum": "5"]),
         ]
         try Released.expectKept(
             "methods/proxy-frames.txt",
             in: frames.map { "\($0): \(($1 ?? []).escaped)" }
-                + refusals.map { "refusal \($0): \(RelayWriter.refusal(.init($1, "No.")).escaped)" }
+                + refusals.map {
+                    "refusal \($0): \(ProxyFrameWriter.refusal(.init($1, "No.")).escaped)"
+                }
         )
     }
 }

@@ -34,6 +34,16 @@ import Testing
         }
     }
 
+    @Test func `no declaration repeats its type beside the initializer`() {
+        let repetition = /(?:let|var) \w+: (\w+)(?:<[^=]*>)? = \1[(<]/
+        // The library's own declarations and examples spell their types out for its users.
+        for file in SourceTree.sources where !file.path.contains("/Examples/") {
+            for line in file.lines where line.contains(" = ") && !line.contains("public ") {
+                #expect(!line.contains(repetition), "\(file.path): \(line)")
+            }
+        }
+    }
+
     @Test func `no file knows the machine that it was written on`() {
         // Put together here so that this file does not break its own rule.
         let paths = ["work", "root", "farm", "home", "opt/swift"].map { "/" + $0 + "/" }

@@ -24,7 +24,7 @@ final class NodeFeatures: Sendable {
     let monitor: RequestMonitor
     private let trafficRoute: TrafficRoute
     private let reloads = ReloadResult()
-    let relay: RequestRelay
+    let relay: RequestProxy
     let sites: PublicRoute
     let certificates: CertificateDriver
     let announcer: ServiceAnnouncer
@@ -84,7 +84,7 @@ final class NodeFeatures: Sendable {
         monitor = RequestMonitor(log: parts.accessLog)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         streams = proxy?.streams ?? StreamLimit()
-        relay = RequestRelay(
+        relay = RequestProxy(
             access: access,
             services: localServices,
             traffic: traffic,

@@ -190,7 +190,7 @@ extension Problem {
 
     /// The node beside the application says why there is no response.
     package static func proxy(
-        _ refusal: RelayRefusal,
+        _ refusal: ProxyRefusal,
         _ member: String,
         isIdempotent: Bool
     ) -> Problem {

@@ -65,10 +65,10 @@ package final class ClusterObserver: MemberSource {
     private let logger: Logger
     private let lookup: GivenAddressLookup
     private let recorder = FindingRecorder()
-    private let state = Mutex<State>
+    private let state: Mutex<State>
     private let progress: Mutex<Progress>
     /// Held while the delegate is called, which expects one event after the other.
-    private let delivery: Mutex<Void>(())
+    private let delivery = Mutex<Void>(())
 
     /// Throws if the system has no threads or descriptors left.
     package init(_ settings: ObserverSettings, logger: Logger) throws(Errno) {
@@ -252,7 +252,8 @@ package final class ClusterObserver: MemberSource {
     ]
 
     /// Declares the metrics, for a node.
-    package static let noReadings = Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
+    package static let noReadings =
+        Readings(metrics, of: nil) + Readings(roundMetrics, of: nil)
         + Readings(ObserverDiagnosis.metrics, of: nil)
 
     /// The present numbers; those of the round are missing while no member answers.

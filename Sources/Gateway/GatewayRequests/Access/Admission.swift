@@ -110,13 +110,13 @@ package final class AccessPolicy: Sendable {
             }
         }
         if let refusal = refusalByPermission(head) { return refusal }
-        guard servesApplications(at: host), !Self.isRelayed(head), host.flatMap(service) == nil
+        guard servesApplications(at: host), !Self.isProxied(head), host.flatMap(service) == nil
         else { return nil }
         return .noApplication(at: head.path)
     }
 
     /// Whether the path leads to an application; below `/services`, only those need `send`.
-    private static func isRelayed(_ head: RequestHeadInfo) -> Bool {
+    private static func isProxied(_ head: RequestHeadInfo) -> Bool {
         head.group == .send && (head.path.hasPrefix("/proxy/") || head.path.hasPrefix("/services/"))
     }
 

@@ -9,9 +9,9 @@ final class CertificateState: Sendable {
     /// Has an element after any change.
     let changes: AsyncStream<Void>
     private let changed: AsyncStream<Void>.Continuation
-    private let table = Mutex<CertificateTable>
+    private let table: Mutex<CertificateTable>
     /// `nil` until the settings name an authority.
-    private let opened: Mutex<CertificateStore?>(nil)
+    private let opened = Mutex<CertificateStore?>(nil)
 
     init(_ table: CertificateTable) {
         self.table = Mutex(table)

@@ -39,8 +39,8 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         connections.add(self, as: handle)
         let address: LoopAddress = loop.admit(self)
         self.address = address
-        do throws(RelayRefusal) {
-            guard let target else { throw RelayRefusal(.invalidRequest, "The call is malformed.") }
+        do throws(ProxyRefusal) {
+            guard let target else { throw ProxyRefusal(.invalidRequest, "The call is malformed.") }
             let request: Application.OpenRequest = try forwarder.services.admit(
                 caller,
                 to: target,
@@ -49,7 +49,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
             )
             guard !request.application.exceedsConnections,
                 let place = forwarder.streams.admit(.instances(of: target.service.text))
-            else { throw RelayRefusal(.overloaded, "It has too many connections.") }
+            else { throw ProxyRefusal(.overloaded, "It has too many connections.") }
             place.becomeEndless()
             request.becomeStream()
             self.request = request
@@ -72,8 +72,8 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         guard !addresses.isEmpty else {
             request.failed(last)
             backend.upstream?.resolveAgain()
-            let code: RelayRefusal.Code = last == .overloaded ? .overloaded : .unreachable
-            ConnectReply.refused(RelayRefusal(code, last.sentence)).send(by: call)
+            let code: ProxyRefusal.Code = last == .overloaded ? .overloaded : .unreachable
+            ConnectReply.refused(ProxyRefusal(code, last.sentence)).send(by: call)
             return close()
         }
         do throws(Errno) {

@@ -107,16 +107,16 @@ extension CallHandle {
 /// The reply to the method `pingd.connect` (docs/internals/lane-protocol.md §8).
 enum ConnectReply: Equatable {
     case connected
-    case refused(RelayRefusal)
+    case refused(ProxyRefusal)
 
     /// Takes any other reply for a refusal: 0.1.0 lets its application answer unknown methods.
     init(_ body: [UInt8], isStreamed: Bool) {
         if isStreamed, body == [0] {
             self = .connected
-        } else if !isStreamed, let code = body.first.flatMap(RelayRefusal.Code.init) {
-            self = .refused(RelayRefusal(code, String(decoding: body.dropFirst(), as: UTF8.self)))
+        } else if !isStreamed, let code = body.first.flatMap(ProxyRefusal.Code.init) {
+            self = .refused(ProxyRefusal(code, String(decoding: body.dropFirst(), as: UTF8.self)))
         } else {
-            self = .refused(RelayRefusal(.broken, "Its reply is malformed."))
+            self = .refused(ProxyRefusal(.broken, "Its reply is malformed."))
         }
     }
 

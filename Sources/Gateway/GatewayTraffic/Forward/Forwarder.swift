@@ -31,7 +31,7 @@ package final class Forwarder: Sendable {
     private let plan = Mutex(Plan())
 
     /// Shares the balancers, limits and counts of `relay`.
-    package init(beside relay: RequestRelay, logger: Logger) {
+    package init(beside relay: RequestProxy, logger: Logger) {
         access = relay.access
         traffic = relay.traffic
         streams = relay.streams

@@ -275,7 +275,7 @@ package final class LocalServices: Sendable {
         to target: ServiceCall.Target,
         speaksHTTP: Bool,
         noticesTo user: LoopAddress
-    ) throws(RelayRefusal) -> Application.OpenRequest {
+    ) throws(ProxyRefusal) -> Application.OpenRequest {
         let service: ServiceName = target.service
         // The request is counted under the lock, so that no drain and no new rule can miss it.
         let (request, access): (Application.OpenRequest?, ServiceAccess?) = state.withLock {
@@ -290,7 +290,7 @@ package final class LocalServices: Sendable {
             )
         }
         guard let access else {
-            throw RelayRefusal(.unreachable, "It is starting; try again.")
+            throw ProxyRefusal(.unreachable, "It is starting; try again.")
         }
         guard request != nil || access.rules[service] != nil else { throw absence(of: service) }
         guard access.allows(caller, to: service, speaksHTTP: speaksHTTP, roster) else {
@@ -303,8 +303,8 @@ package final class LocalServices: Sendable {
         return request
     }
 
-    private func absence(of service: ServiceName) -> RelayRefusal {
-        RelayRefusal(
+    private func absence(of service: ServiceName) -> ProxyRefusal {
+        ProxyRefusal(
             service == .upstream ? .noUpstream : .unreachable,
             table.isDraining(service)
                 ? "Its instance of the service is draining; try again."
@@ -313,7 +313,7 @@ package final class LocalServices: Sendable {
     }
 
     private func deny(_ caller: String, by service: ServiceName, _ object: String)
-        -> RelayRefusal
+        -> ProxyRefusal
     {
         proxy?.counts.denied.increment()
         if denials.isDue("\(service) \(caller)") {
@@ -322,7 +322,7 @@ package final class LocalServices: Sendable {
                 metadata: ["member": "\(caller)", "service": "\(service)"]
             )
         }
-        return RelayRefusal(forbidding: .member, "It does not allow this member to reach \(object)")
+        return ProxyRefusal(forbidding: .member, "It does not allow this member to reach \(object)")
     }
 
     /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.

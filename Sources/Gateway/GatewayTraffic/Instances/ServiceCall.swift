@@ -47,8 +47,10 @@ extension LocalServices: Applications {
     /// Serves the method `pingd.service`.
     package func take(_ call: IncomingCall) -> CallListener {
         guard let parts = ServiceCall(call.body), let proxy else {
-            let refusal = RelayRefusal(.unreachable, "It has no such service; try again.")
-            call.handle.perform(.reply(.ok, body: RelayWriter.refusal(refusal), isStreamed: false))
+            let refusal = ProxyRefusal(.unreachable, "It has no such service; try again.")
+            call.handle.perform(
+                .reply(.ok, body: ProxyFrameWriter.refusal(refusal), isStreamed: false)
+            )
             call.handle.perform(.stop(.cancelled))
             return { _ in }
         }
@@ -67,7 +69,7 @@ extension LocalServices: Applications {
     }
 
     func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
-        throws(RelayRefusal) -> (ProxyBackend, Application.OpenRequest?)
+        throws(ProxyRefusal) -> (ProxyBackend, Application.OpenRequest?)
     {
         do {
             let request = try admit(caller, to: target, speaksHTTP: true, noticesTo: user)

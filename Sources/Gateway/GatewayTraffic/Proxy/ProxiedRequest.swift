@@ -48,8 +48,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade: Duration = .seconds(3_600)
 
-    private let relay: RequestRelay
-    private let order: RequestRelay.Order
+    private let relay: RequestProxy
+    private let order: RequestProxy.Order
     private var record: RequestRecord
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
@@ -65,10 +65,10 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     /// `wanted` are the bytes that the client may send unasked.
     init(
-        _ order: consuming RequestRelay.Order,
+        _ order: consuming RequestProxy.Order,
         _ record: consuming RequestRecord,
         wanted: Int = 0,
-        of relay: RequestRelay
+        of relay: RequestProxy
     ) {
         self.relay = relay
         self.record = record
@@ -90,7 +90,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         self.client = client
         relay.counts.requests.increment()
         do throws(Problem) {
-            let course: RequestRelay.Course = try relay.course(of: order)
+            let course: RequestProxy.Course = try relay.course(of: order)
             place = course.place
             failover = course.failover
             address = client.loop.admit(self)
@@ -265,7 +265,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         }
     }
 
-    private func respond(_ head: RelayedResponse) {
+    private func respond(_ head: ResponseFrame) {
         guard let attempt else { return }
         let isUpgrade: Bool = head.status == .switchingProtocols
         // A member with 0.4.0 passes every 101 on.

@@ -80,7 +80,7 @@ package final class ProxyBackend: Sendable {
         var client: UpstreamSettings = application
         settings.apply(to: &client)
         client.window = TransportLimits.window
-        client.largestPiece = RelaySender.largestPiece
+        client.largestPiece = ProxyFrameSender.largestPiece
         return ProxyBackend(self, for: try thread.client(client))
     }
 
@@ -100,22 +100,22 @@ package final class ProxyBackend: Sendable {
     }
 
     /// Returns the request for the application, or throws why `caller` may not make it.
-    func admit(_ head: RelayedRequest, from caller: String) throws(RelayRefusal) -> Admitted {
+    func admit(_ head: RequestFrame, from caller: String) throws(ProxyRefusal) -> Admitted {
         guard let upstream else {
             throw counted(
-                RelayRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
+                ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
         guard settings.methods.isEmpty || settings.methods.contains(head.method.name) else {
             throw counted(
-                RelayRefusal(
+                ProxyRefusal(
                     forbidding: .method,
                     "It does not allow the method \(head.method.name)"
                 )
             )
         }
         guard let target = allowed(head.target) else {
-            throw counted(RelayRefusal(forbidding: .path, "It does not allow that path"))
+            throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path"))
         }
         // Only a public listener relays `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
@@ -152,7 +152,7 @@ package final class ProxyBackend: Sendable {
         var request = ClientRequest(head.method, target, fields: fields, length: length)
         if fields.logsInConnection {
             // The address tells apart the clients of a proxy, and those of a node with 0.4.0.
-            let marks: [String] = [RequestRelay.loginField, "X-Forwarded-For"].map {
+            let marks: [String] = [RequestProxy.loginField, "X-Forwarded-For"].map {
                 head.fields[$0] ?? ""
             }
             request.loginOwner = (marks + [caller]).joined(separator: "\n")
@@ -160,7 +160,7 @@ package final class ProxyBackend: Sendable {
         return Admitted(request: request, upstream: upstream, address: address)
     }
 
-    private func counted(_ refusal: RelayRefusal) -> RelayRefusal {
+    private func counted(_ refusal: ProxyRefusal) -> ProxyRefusal {
         counts.refused.increment()
         return refusal
     }

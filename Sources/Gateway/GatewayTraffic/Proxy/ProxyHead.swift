@@ -41,7 +41,7 @@ package struct ProxyHead: Sendable {
         _ request: Request,
         at target: ApplicationTarget,
         hidesToken: Bool
-    ) throws(Problem) -> RelayedRequest {
+    ) throws(Problem) -> RequestFrame {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
         var fields = request.fields.forwardable(except: Self.replaced)
         fields.reserve(384)
@@ -53,7 +53,7 @@ package struct ProxyHead: Sendable {
 
     /// Completes a head with the request's ID, query, length, and wish for another protocol.
     static func relayed(_ request: Request, path: String, _ fields: consuming HeaderFields)
-        -> RelayedRequest
+        -> RequestFrame
     {
         if !fields.contains("X-Request-Id") { fields.append("X-Request-Id", request.id) }
         let upgrade = Self.upgrade(request)
@@ -65,7 +65,7 @@ package struct ProxyHead: Sendable {
             case .bytes(let count): .known(count)
             case .chunked: .chunked
             }
-        return RelayedRequest(
+        return RequestFrame(
             request.method,
             request.rawQuery.map { path + "?" + $0 } ?? path,
             fields: fields,
@@ -121,7 +121,7 @@ package struct ProxyHead: Sendable {
 
     /// Returns the head of the response for the client.
     func response(
-        _ head: RelayedResponse,
+        _ head: ResponseFrame,
         to target: ApplicationTarget
     ) -> (response: Response, length: Int?) {
         var fields = head.fields

@@ -25,14 +25,14 @@ package struct ProxyRoute: Sendable {
     }
 
     let scope: Scope
-    let relay: RequestRelay
+    let relay: RequestProxy
     let heads: ProxyHead
     /// Whether `Authorization` is a token for this gateway, which the application must not see.
     let takesTokens: @Sendable () -> Bool
 
     package init(
         scope: Scope,
-        relay: RequestRelay,
+        relay: RequestProxy,
         heads: ProxyHead,
         takesTokens: @escaping @Sendable () -> Bool
     ) {
@@ -102,7 +102,7 @@ package struct ProxyRoute: Sendable {
         relay.relay(request, client, front: front(request, below: 0), to: try service(of: request))
     }
 
-    private func service(of request: Request) throws(Problem) -> RequestRelay.Destination {
+    private func service(of request: Request) throws(Problem) -> RequestProxy.Destination {
         let catalog: ServiceCatalog = relay.access.roster.servicesSoFar
         return .service(try catalog.service(named: request.parameters["name"] ?? "").name)
     }
@@ -136,12 +136,12 @@ package struct ProxyRoute: Sendable {
 }
 
 /// Shows an application to clients of the API, who may know the members.
-struct ProxyFront: RelayFront {
+struct ProxyFront: ClientFront {
     let heads: ProxyHead
     let target: ApplicationTarget
     let hidesToken: Bool
 
-    func head(of request: Request) throws(Problem) -> RelayedRequest {
+    func head(of request: Request) throws(Problem) -> RequestFrame {
         try heads.request(request, at: target, hidesToken: hidesToken)
     }
 
@@ -149,7 +149,7 @@ struct ProxyFront: RelayFront {
         request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
     }
 
-    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
         -> Response
     {
         var response: Response = heads.response(head, to: target).response

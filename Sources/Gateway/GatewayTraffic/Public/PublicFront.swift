@@ -10,7 +10,7 @@ import ServiceRouting
 import TextForms
 
 /// Shows an application to a visitor, who must learn nothing about the cluster.
-struct PublicFront: RelayFront {
+struct PublicFront: ClientFront {
     /// The name of all public listeners in `CDN-Loop` (RFC 8586).
     ///
     /// They add no `Via`, because nginx does not compress the response to a request that has one.
@@ -61,7 +61,7 @@ struct PublicFront: RelayFront {
         return visitor?.unmapped.host
     }
 
-    func head(of request: Request) throws(Problem) -> RelayedRequest {
+    func head(of request: Request) throws(Problem) -> RequestFrame {
         guard !Self.isInLoop(request.fields) else { throw .proxyLoop }
         var fields: HeaderFields = request.fields.forwardable(except: Self.replaced)
         // Few proxies remove the fields that change the path.
@@ -101,7 +101,7 @@ struct PublicFront: RelayFront {
     /// A visitor cannot choose the instance.
     func key(of request: Request) -> Affinity? { nil }
 
-    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
         -> Response
     {
         var fields: HeaderFields = head.fields

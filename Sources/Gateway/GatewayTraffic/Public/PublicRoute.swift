@@ -41,7 +41,7 @@ package final class PublicRoute: Sendable {
     /// Returns the answer to a token of an order for a host.
     typealias ChallengeAnswers = @Sendable (_ host: String, _ token: String) -> String?
 
-    private let relay: RequestRelay
+    private let relay: RequestProxy
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
     private let challenges = ChallengeFiles()
@@ -51,7 +51,7 @@ package final class PublicRoute: Sendable {
     /// When the listeners may close; `nil` until the node begins to stop.
     private let closing = Mutex<ContinuousClock.Instant?>(nil)
 
-    package init(relay: RequestRelay, monitor: RequestMonitor, streams: StreamLimit) {
+    package init(relay: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
         self.relay = relay
         self.monitor = monitor
         visitors = VisitorQuota(streams.budget)
@@ -186,7 +186,7 @@ package final class PublicRoute: Sendable {
                 return answer(request, front, pages.maintenance(at: host), error: "maintenance")
             }
             let stickiness: Stickiness? = rules.settings.stickiness[service]
-            let own: any RelayFront =
+            let own: any ClientFront =
                 stickiness == nil && pages.byHost.isEmpty
                 ? front : SiteFront(front, of: request, at: host, to: service, stickiness, pages)
             return relay.relay(request, client, front: own, to: .service(service), for: site)

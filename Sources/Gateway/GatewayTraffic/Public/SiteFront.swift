@@ -9,7 +9,7 @@ import ServiceRouting
 /// Adds stickiness and the operator's pages to a `PublicFront`.
 ///
 /// A separate type, because a larger `PublicFront` would cost every site's requests an allocation.
-struct SiteFront: RelayFront {
+struct SiteFront: ClientFront {
     private let base: PublicFront
     private let host: String
     private let pages: ErrorPages
@@ -39,8 +39,8 @@ struct SiteFront: RelayFront {
     var forwardedClient: String? { base.forwardedClient }
     var buffersBodies: Bool { base.buffersBodies }
 
-    func head(of request: Request) throws(Problem) -> RelayedRequest {
-        var head: RelayedRequest = try base.head(of: request)
+    func head(of request: Request) throws(Problem) -> RequestFrame {
+        var head: RequestFrame = try base.head(of: request)
         cookie?.remove(from: &head.fields)
         return head
     }
@@ -48,7 +48,7 @@ struct SiteFront: RelayFront {
     func key(of request: Request) -> Affinity? { affinity }
 
     /// Sets the cookie only if it changes, so that a late response cannot undo a move.
-    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
         -> Response
     {
         var response: Response = base.response(head, from: instance, through: relay)

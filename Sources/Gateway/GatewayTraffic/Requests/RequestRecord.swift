@@ -92,7 +92,7 @@ struct RequestRecord: Sendable {
     }
 }
 
-extension RelayedResponse {
+extension ResponseFrame {
     /// Whether the response has no end of its own.
     var isStream: Bool {
         status == .switchingProtocols || length == nil && fields.declaresEventStream

@@ -27,7 +27,7 @@ final class Failover {
         _ first: ServiceTraffic.Attempt,
         of traffic: ServiceTraffic,
         key: Affinity?,
-        for request: RelayedRequest
+        for request: RequestFrame
     ) {
         attempt = first
         self.traffic = traffic

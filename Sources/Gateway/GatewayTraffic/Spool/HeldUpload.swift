@@ -12,8 +12,8 @@ final class HeldUpload: StreamedListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         fileprivate let disk: SpoolDisk
-        fileprivate let free = Atomic<Int>
-        fileprivate let collecting: Atomic<Int>(0)
+        fileprivate let free: Atomic<Int>
+        fileprivate let collecting = Atomic<Int>(0)
 
         init(memory: Int = 256 << 20, disk: SpoolDisk) {
             free = Atomic(memory)
@@ -23,7 +23,7 @@ final class HeldUpload: StreamedListener {
         var isCollecting: Bool { collecting.load(ordering: .relaxed) > 0 }
 
         /// Whether the request has a body that may fit.
-        func collects(_ request: RelayedRequest) -> Bool {
+        func collects(_ request: RequestFrame) -> Bool {
             switch request.length {
             case .none: false
             case .known(let count): (1...max(memoryLimit, disk.share)).contains(count)

@@ -14,7 +14,7 @@ import ServiceRouting
 final class ApplicationTransport: RequestTransport, UpstreamListener {
     /// A response that has not been passed on; if it breaks off, the client gets an error instead.
     private struct Withheld {
-        let head: RelayedResponse
+        let head: ResponseFrame
         /// Bytes of content to wait for, so that a short response goes on in one piece.
         let awaited: Int
         var content: [UInt8] = []
@@ -32,7 +32,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     private static let frameTime: Duration = .seconds(1)
 
     private let loop: EventLoop
-    private let head: RelayedRequest
+    private let head: RequestFrame
     /// `nil` after the last event.
     private var listener: (any TransportListener)?
     private var address: LoopAddress?
@@ -55,19 +55,19 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
 
     /// Admits the request of `caller`, which may be this node, and sends it.
     init(
-        _ head: RelayedRequest,
+        _ head: RequestFrame,
         from caller: String,
         to target: ServiceCall.Target,
         among applications: any Applications,
         on loop: EventLoop,
         for listener: any TransportListener
-    ) throws(RelayRefusal) {
+    ) throws(ProxyRefusal) {
         self.head = head
         self.loop = loop
         self.listener = listener
         let address: LoopAddress = loop.admit(self)
         self.address = address
-        do throws(RelayRefusal) {
+        do throws(ProxyRefusal) {
             let backend: ProxyBackend
             (backend, open) = try applications.backend(for: caller, target, noticesTo: address)
             try send(from: caller, to: target.service, at: backend)
@@ -78,7 +78,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     }
 
     private func send(from caller: String, to service: ServiceName, at backend: ProxyBackend)
-        throws(RelayRefusal)
+        throws(ProxyRefusal)
     {
         counts = backend.counts
         backend.counts.served.increment()
@@ -93,7 +93,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
             upstream = try admitted.upstream.begin(admitted.request, on: loop, for: self)
         } catch {
             backend.counts.broken.increment()
-            throw RelayRefusal(error, afterBytes: false)
+            throw ProxyRefusal(error, afterBytes: false)
         }
     }
 
@@ -175,7 +175,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     private func receiveHead(_ status: HTTPStatus, _ fields: HeaderFields, _ length: BodyLength?) {
         open?.responded()
         endsWithClose = length == nil && !fields.upgradesToWebSocket
-        var relayed = RelayedResponse(status, fields: fields.forwardable)
+        var relayed = ResponseFrame(status, fields: fields.forwardable)
         addresses?.translateResponse(&relayed.fields)
         var awaited: Int = 0
         switch length {
@@ -237,8 +237,8 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         counts?.broken.increment()
         switch response {
         case .awaited(let hasBytes):
-            end(with: .failed(.refused(RelayRefusal(error, afterBytes: hasBytes))))
-        case .withheld: end(with: .failed(.refused(RelayRefusal(error, afterBytes: true))))
+            end(with: .failed(.refused(ProxyRefusal(error, afterBytes: hasBytes))))
+        case .withheld: end(with: .failed(.refused(ProxyRefusal(error, afterBytes: true))))
         case .passed: end(with: .failed(.ended(.cancelled)))
         }
     }
@@ -286,7 +286,7 @@ extension ApplicationTransport: ApplicationUser {
 protocol Applications: Sendable {
     /// `user` gets the notices about the request; the request is `nil` without an instance.
     func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
-        throws(RelayRefusal) -> (ProxyBackend, Application.OpenRequest?)
+        throws(ProxyRefusal) -> (ProxyBackend, Application.OpenRequest?)
 }
 
 /// A backend alone serves every request itself.

@@ -16,8 +16,8 @@ final class LaneTransport: RequestTransport {
     /// `nil` after the last event.
     private var listener: (any TransportListener)?
     private var call: (handle: CallHandle, address: LoopAddress)?
-    private var sender = RelaySender(window: TransportLimits.window)
-    private var reader: RelayReader
+    private var sender = ProxyFrameSender(window: TransportLimits.window)
+    private var reader: ProxyFrameReader
     private var flow = FlowCredit()
     private var awaitsUpgrade: Bool
     /// Whether the call lacks its last frame.
@@ -25,7 +25,7 @@ final class LaneTransport: RequestTransport {
 
     /// Calls the instance of a service, or without `attempt` the member's upstream.
     init(
-        _ head: RelayedRequest,
+        _ head: RequestFrame,
         to member: String,
         _ attempt: ServiceTraffic.Attempt?,
         by node: any ClusterNode,
@@ -33,13 +33,13 @@ final class LaneTransport: RequestTransport {
         for listener: any TransportListener
     ) throws(TransportFailure) {
         isSending = head.length != .none
-        guard let frames = RelayWriter.request(head, isWhole: !isSending) else {
+        guard let frames = ProxyFrameWriter.request(head, isWhole: !isSending) else {
             throw .headTooLarge
         }
         self.loop = loop
         self.listener = listener
         awaitsUpgrade = head.isUpgrade
-        reader = RelayReader(
+        reader = ProxyFrameReader(
             head.isUpgrade ? .responseToUpgrade : .response(isToHead: head.method == .head)
         )
         let body =
@@ -78,7 +78,7 @@ final class LaneTransport: RequestTransport {
     }
 
     func finish(trailers: HeaderFields) {
-        sender.close(with: RelayWriter.end(trailers))
+        sender.close(with: ProxyFrameWriter.end(trailers))
         send()
     }
 
@@ -111,7 +111,7 @@ final class LaneTransport: RequestTransport {
             send()
             listener.receive(.room)
         case .stopped:
-            sender = RelaySender(window: TransportLimits.window)
+            sender = ProxyFrameSender(window: TransportLimits.window)
             listener.receive(.stopped)
         case .ended(.cancelled) where awaitsUpgrade: end(with: .failed(.upgradeUnknown))
         case .ended(let failure): end(with: .failed(.ended(failure)))
@@ -119,7 +119,7 @@ final class LaneTransport: RequestTransport {
     }
 
     private func read(_ bytes: [UInt8], isLast: Bool) {
-        do throws(RelayFault) {
+        do throws(ProxyFault) {
             reader.receive(bytes)
             while listener != nil, let event = try reader.next() { receive(event) }
             if isLast, listener != nil { try reader.finish() }
@@ -130,7 +130,7 @@ final class LaneTransport: RequestTransport {
         giveCredit()
     }
 
-    private func receive(_ event: RelayEvent) {
+    private func receive(_ event: ProxyEvent) {
         switch event {
         case .proceed: listener?.receive(.proceed)
         case .response(let head):

@@ -27,10 +27,10 @@ final class ProxyEgress: TransportListener {
     private let loop: EventLoop
     private var address: LoopAddress?
     private var transport: ApplicationTransport?
-    private var reader = RelayReader(.request)
+    private var reader = ProxyFrameReader(.request)
     private var flow = FlowCredit()
     private var reply: Reply = .awaited
-    private var sender = RelaySender(window: TransportLimits.window)
+    private var sender = ProxyFrameSender(window: TransportLimits.window)
     /// Bytes of the response's content for which the application has got no new credit.
     private var unconsumed: Int = 0
 
@@ -83,7 +83,7 @@ final class ProxyEgress: TransportListener {
     }
 
     private func read(_ bytes: [UInt8], isLast: Bool) {
-        do throws(RelayFault) {
+        do throws(ProxyFault) {
             reader.receive(bytes)
             while !isOver, let event = try reader.next() { receive(event) }
             if isLast, !isOver { try reader.finish() }
@@ -94,7 +94,7 @@ final class ProxyEgress: TransportListener {
         giveCredit()
     }
 
-    private func receive(_ event: RelayEvent) {
+    private func receive(_ event: ProxyEvent) {
         switch event {
         case .request(let head): begin(head)
         case .content(let content):
@@ -105,8 +105,8 @@ final class ProxyEgress: TransportListener {
         }
     }
 
-    private func begin(_ head: RelayedRequest) {
-        do throws(RelayRefusal) {
+    private func begin(_ head: RequestFrame) {
+        do throws(ProxyRefusal) {
             transport = try ApplicationTransport(
                 head,
                 from: caller,
@@ -121,7 +121,7 @@ final class ProxyEgress: TransportListener {
         guard head.expectsContinue else { return }
         reply = .begun
         call.perform(.share(target.service.text))
-        call.perform(.reply(.ok, body: RelayWriter.proceed, isStreamed: true))
+        call.perform(.reply(.ok, body: ProxyFrameWriter.proceed, isStreamed: true))
     }
 
     private func giveCredit() {
@@ -145,15 +145,15 @@ final class ProxyEgress: TransportListener {
             sender.add(Array(content))
             // Pieces that wait together are copied once more.
             if case .begun = reply { flush() }
-        case .end(let trailers): sender.close(with: RelayWriter.end(trailers))
+        case .end(let trailers): sender.close(with: ProxyFrameWriter.end(trailers))
         case .failed(.refused(let refusal)): refuse(refusal)
         case .failed: giveUp()
         case .proceed, .stopped, .passed: break
         }
     }
 
-    private func begin(_ head: RelayedResponse) {
-        guard let frame = RelayWriter.response(head) else {
+    private func begin(_ head: ResponseFrame) {
+        guard let frame = ProxyFrameWriter.response(head) else {
             counts.broken.increment()
             return refuse(.largeHead)
         }
@@ -189,8 +189,8 @@ final class ProxyEgress: TransportListener {
     // MARK: The end
 
     /// Replies why there is no response of the application, and wants no more of the request.
-    private func refuse(_ refusal: RelayRefusal) {
-        let frame: [UInt8] = RelayWriter.refusal(refusal)
+    private func refuse(_ refusal: ProxyRefusal) {
+        let frame: [UInt8] = ProxyFrameWriter.refusal(refusal)
         if case .begun = reply {
             call.perform(.write(frame, isLast: true))
         } else {

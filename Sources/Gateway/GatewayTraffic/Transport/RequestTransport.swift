@@ -56,7 +56,7 @@ enum TransportEvent {
     case room
     /// The application wants no more of the request's body.
     case stopped
-    case response(RelayedResponse)
+    case response(ResponseFrame)
     case content(ArraySlice<UInt8>)
     /// This much content has gone to `TransportListener.responseSocket`.
     case passed(Int)
@@ -67,7 +67,7 @@ enum TransportEvent {
 /// Why an attempt has no complete response.
 enum TransportFailure: Error {
     /// The instance's node responds in place of the application.
-    case refused(RelayRefusal)
+    case refused(ProxyRefusal)
     /// The member has not taken the call.
     case rejected(LaneStatus)
     /// The call, or a response that had begun, has broken off.
@@ -118,7 +118,7 @@ enum TransportFailure: Error {
         return refusal.cause == .method || refusal.cause == .path
     }
 
-    private static func kind(of refusal: RelayRefusal) -> AttemptFailure {
+    private static func kind(of refusal: ProxyRefusal) -> AttemptFailure {
         switch refusal.code {
         case .noUpstream, .unreachable: .notReached
         case .overloaded: .overloaded

@@ -18,7 +18,7 @@ enum StreamEnding: Equatable, Sendable {
         /// Cannot get the rest of its response with another request, like the client of a POST.
         case other
 
-        init(of request: RelayedRequest) {
+        init(of request: RequestFrame) {
             let wantsEvents: Bool = request.fields["Accept"]?.lowercased() == "text/event-stream"
             self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
         }

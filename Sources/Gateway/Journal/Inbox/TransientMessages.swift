@@ -47,7 +47,7 @@ extension JournalTransaction {
     /// Deletes the oldest transient messages while they are above their limits.
     mutating func trimTransient() throws(StorageFailure) {
         var room = state.transient
-        var limit = limits.transient
+        let limit = limits.transient
         guard room.amount.exceeds(limit) else { return }
         try connection.scan("SELECT sequence, size FROM transient ORDER BY sequence") {
             row throws(StorageFailure) in

@@ -14,9 +14,9 @@ package final class Inspector: Sendable {
 
     package let settings: LookSettings
     private let thread: LoopRemote
-    private let guess = Mutex<Guess>
+    private let guess: Mutex<Guess>
     /// The earliest time for the next round of packets.
-    private let nextRound: Mutex<Instant>(.origin)
+    private let nextRound = Mutex<Instant>(.origin)
 
     /// What is known of the transport.
     ///

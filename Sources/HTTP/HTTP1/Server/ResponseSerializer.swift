@@ -14,7 +14,7 @@ package struct ServerResponse: Equatable, Sendable {
     package var requestID: String?
     package var date: HTTPDate
     /// Whether an upstream made the response: then its own `Date`, if any, is sent.
-    package var isRelayed = false
+    package var isProxied = false
 
     package init(
         _ status: HTTPStatus,
@@ -95,7 +95,7 @@ struct ResponseSerializer {
             output.reserveCapacity(256 + fieldBytes + (isLarge ? 0 : response.body.count))
         }
         Self.appendHead(response.status, response.fields, to: &output)
-        let own: Range<Int>? = response.isRelayed ? response.fields.range(of: "date") : nil
+        let own: Range<Int>? = response.isProxied ? response.fields.range(of: "date") : nil
         if own == nil { output.append(contentsOf: response.date.field) }
         let capacity: Int = 32 + (own?.count ?? 0) + (response.requestID?.utf8.count ?? 0)
         ShortText.append(to: &output, capacity: capacity) { text in

@@ -56,7 +56,7 @@ final class RoutedRequest: Sendable {
         query = parsed ?? Query()
         parameters = match.parameters
         group = match.group
-        guard match.isRelayed || !head.hasLooseTarget else {
+        guard match.isProxied || !head.hasLooseTarget else {
             var refusal: Response = router.problem(ServerProblem(.badRequest(.target)))
             refusal.fields.set("Connection", "close")
             step = .respond(refusal)

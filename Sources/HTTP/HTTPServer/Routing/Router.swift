@@ -196,7 +196,7 @@ struct Route: Sendable {
             route: number,
             group: offer.group,
             parameters: parameters,
-            isRelayed: offer.method == nil,
+            isProxied: offer.method == nil,
             action: offer.action
         )
     }
@@ -226,7 +226,7 @@ struct RouteMatch {
     /// The segments that matched the names of the pattern, percent-decoded.
     var parameters: [String: String] = [:]
     /// Whether the handler takes all methods, as one does that passes requests on.
-    var isRelayed: Bool = false
+    var isProxied: Bool = false
     let action: Action
 }
 

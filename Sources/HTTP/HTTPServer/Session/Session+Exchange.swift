@@ -86,7 +86,7 @@ extension Session {
         exchange.deadline = nil
         count(head.status, bytes: length ?? 0, exchange.note)
         var response = serverResponse(head, exchange.note)
-        response.isRelayed = true
+        response.isProxied = true
         // A client that does not read must not hold megabytes of the system's memory.
         if length ?? .max > Splicer.mostBytes { socket.limitUnsent() }
         let effect = connection.stream(response, length: length, at: now)
@@ -161,7 +161,7 @@ extension Session {
     /// Reads content into the array that the listener gets; returns whether there was some.
     private func readBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
         // A piece of this size is one frame if it goes on to another node.
-        let most: Int = min(connection.contentAhead, RelaySender.largestPiece)
+        let most: Int = min(connection.contentAhead, ProxyFrameSender.largestPiece)
         guard most >= Splicer.leastBytes, let content = try Array(upTo: most, readBy: readSocket),
             !content.isEmpty
         else { return false }

@@ -47,7 +47,7 @@ final class NodeLoop {
     private(set) lazy var confirmations = JoinConfirmations(self)
     private(set) lazy var acceptance = AddressAcceptance(self)
     private(set) lazy var tables = TableReader(self)
-    private(set) lazy var relay = BroadcastRelay(self)
+    private(set) lazy var relay = Rebroadcaster(self)
     private(set) lazy var notificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
     private(set) lazy var requests = ParticipantRequests(self)

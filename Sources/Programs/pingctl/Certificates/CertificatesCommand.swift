@@ -22,7 +22,7 @@ struct CertificatesCommand: NodeCommand {
             """
     )
 
-    static let isRelayed: Bool = true
+    static let acceptsNodeOption: Bool = true
 
     @OptionGroup(title: "Output")
     var output: OutputOptions

@@ -111,13 +111,13 @@ struct ConnectionOptions: ParsableArguments {
 
     /// The node to ask: of several, the first that answers.
     ///
-    /// `isRelayed`: a node hands these requests on to another member, which `--node` may name.
+    /// `acceptsNodeOption`: `--node` may name a member to which the node hands the requests.
     func client(
         environment: [String: String],
-        isRelayed: Bool = false
+        acceptsNodeOption: Bool = false
     ) throws(PingctlError) -> GatewayClient {
         GatewayClient.firstAnswering(
-            try clients(environment: environment, isRelayed: isRelayed)
+            try clients(environment: environment, acceptsNodeOption: acceptsNodeOption)
         )
     }
 
@@ -126,9 +126,9 @@ struct ConnectionOptions: ParsableArguments {
     /// With `--node` the first that answers hands the requests on.
     func clients(
         environment: [String: String],
-        isRelayed: Bool = false
+        acceptsNodeOption: Bool = false
     ) throws(PingctlError) -> [GatewayClient] {
-        guard node == nil || isRelayed else { throw .notRelayed }
+        guard node == nil || acceptsNodeOption else { throw .nodeOptionRefused }
         let plan = try ConnectionPlan(self, environment: environment)
         let pool = try TransferPool(for: plan.servers[0])
         let clients = plan.servers.map { server in

@@ -18,7 +18,7 @@ struct OutputPipe {
 
     /// Returns `nil` for a file or a terminal.
     init?() {
-        var status: stat = stat()
+        var status = stat()
         guard fstat(STDOUT_FILENO, &status) == 0 else { return nil }
         isSocket = status.st_mode & S_IFMT == S_IFSOCK
         guard isSocket || status.st_mode & S_IFMT == S_IFIFO else { return nil }
@@ -42,7 +42,7 @@ struct OutputPipe {
     var hasRoom: Bool { events == Int16(POLLOUT) }
 
     private var events: Int16 {
-        var output: pollfd = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
+        var output = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
         return poll(&output, 1, 0) > 0 ? output.revents : 0
     }
 

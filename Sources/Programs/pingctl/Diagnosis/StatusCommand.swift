@@ -35,7 +35,7 @@ struct StatusCommand: TableCommand {
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let clients = try connection.clients(
             environment: session.environment,
-            isRelayed: true
+            acceptsNodeOption: true
         )
         let target = local ? "/status?local=true" : "/status"
         var answers = try GatewayClient.askEach(clients, target, for: StatusBody.self)

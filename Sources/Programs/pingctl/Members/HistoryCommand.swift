@@ -23,7 +23,7 @@ struct HistoryCommand: NodeCommand {
             """
     )
 
-    static let isRelayed = true
+    static let acceptsNodeOption = true
 
     /// How many changes a node lists unless it is asked for another number.
     private static let usualLimit = 100

@@ -142,7 +142,7 @@ struct MembersCommand: GatewayCommand {
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let clients = try connection.clients(
             environment: session.environment,
-            isRelayed: true
+            acceptsNodeOption: true
         )
         guard names.isEmpty else { return try MemberReport.show(names, clients, session) }
         if let lines = try output.format.lines() { return try write(lines, clients[0], session) }

@@ -36,7 +36,7 @@ struct ReachabilityCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    static let isRelayed = true
+    static let acceptsNodeOption = true
 
     /// How often the node is asked for what has ended.
     private static let interval = Duration.milliseconds(200)

@@ -59,7 +59,7 @@ struct RoundTripCommand: TableCommand {
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let clients = try connection.clients(
             environment: session.environment,
-            isRelayed: true
+            acceptsNodeOption: true
         )
         let client = GatewayClient.firstAnswering(clients)
         let known = try client.ask("/members", for: MembersBody.self).body

@@ -35,7 +35,7 @@ struct ListOutboxCommand: NodeCommand {
               pingctl outbox list --node web2 -o ndjson
             """
     )
-    static let isRelayed: Bool = true
+    static let acceptsNodeOption: Bool = true
 
     @OptionGroup(title: "Output")
     var output: OutputOptions

@@ -42,7 +42,10 @@ struct MetricsCommand: GatewayCommand {
     var connection: ConnectionOptions
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let client = try connection.client(environment: session.environment, isRelayed: true)
+        let client = try connection.client(
+            environment: session.environment,
+            acceptsNodeOption: true
+        )
         let bytes = try client.bytes("/metrics", as: "text/plain")
         if name == nil, output == .text {
             session.console.write(foreign: bytes)

@@ -26,7 +26,7 @@ struct SelfCommand: TableCommand {
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let clients = try connection.clients(
             environment: session.environment,
-            isRelayed: true
+            acceptsNodeOption: true
         )
         guard clients.count == 1 else {
             let answers = try GatewayClient.askEach(clients, "/self", for: SelfBody.self)

@@ -47,7 +47,7 @@ struct ListServicesCommand: NodeCommand {
               pingctl services list api -o json
             """
     )
-    static let isRelayed: Bool = true
+    static let acceptsNodeOption: Bool = true
 
     @Argument(help: ArgumentHelp("Name of a service. (default: all)", valueName: "service"))
     var name: String?

@@ -172,7 +172,7 @@ enum PublicCertificates {
     }
 
     static func isDirectory(_ path: String) -> Bool {
-        var status: stat = stat()
+        var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 }

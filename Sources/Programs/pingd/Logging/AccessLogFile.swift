@@ -18,7 +18,7 @@ final class AccessLogFile: Sendable {
     private let isRegular: Bool
 
     private init(_ path: String, _ descriptor: Int32) {
-        var status: stat = stat()
+        var status = stat()
         isRegular = fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
         self.path = path
         self.descriptor = descriptor
@@ -27,7 +27,7 @@ final class AccessLogFile: Sendable {
     deinit { close(descriptor) }
 
     var isDeleted: Bool {
-        var status: stat = stat()
+        var status = stat()
         return isRegular && !Self.standardOutput.contains(path) && fstat(descriptor, &status) == 0
             && status.st_nlink == 0
     }
@@ -47,7 +47,7 @@ final class AccessLogFile: Sendable {
     /// Checks a path without creating the file.
     static func check(_ path: String?) throws(StartFailure) {
         guard let path, !standardOutput.contains(path) else { return }
-        var status: stat = stat()
+        var status = stat()
         if stat(path, &status) != 0 {
             if let code = ListenCheck.failureOfFolder(path) { throw refusal(path, code) }
         } else if status.st_mode & S_IFMT == S_IFDIR {
@@ -67,7 +67,7 @@ final class AccessLogFile: Sendable {
         guard !isDeleted else { throw Failure(errno: ENOENT) }
         var part: ArraySlice<UInt8> = lines
         if !isRegular {
-            var wait: pollfd = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+            var wait = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
             guard poll(&wait, 1, 1_000) > 0 else { return 0 }
             part = lines.prefix(Self.atomicBytes)
             if let end = part.lastIndex(of: 0x0A) { part = part[...end] }

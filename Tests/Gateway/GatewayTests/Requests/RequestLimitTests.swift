@@ -31,8 +31,8 @@ import Testing
     @Test func `a response may have a visitor's headers, and members can pass them`() {
         let (response, visitor) = (client(timeout: .seconds(60)).limits, PublicSettings().limits)
         #expect(response.fieldBytes >= visitor.headerBytes && response.fields >= visitor.fields)
-        #expect(response.fieldBytes < RelayLimits().headBytes)
-        #expect(response.fields < RelayLimits().fields)
+        #expect(response.fieldBytes < ProxyLimits().headBytes)
+        #expect(response.fields < ProxyLimits().fields)
     }
 
     @Test func `visitors get the limits of the API only where those are higher`() {

@@ -8,7 +8,7 @@ import Wire
 @testable import Membership
 
 /// Pinging on behalf of others (protocol §5.8; Lifeguard IV.A).
-@Suite(.scoped) struct RelayTests {
+@Suite(.scoped) struct IndirectProbeTests {
     private func request(
         _ number: UInt32 = 77,
         wantsNack: Bool = true,

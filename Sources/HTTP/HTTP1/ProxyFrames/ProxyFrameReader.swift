@@ -6,7 +6,7 @@
 /// bytes that were handed in.
 ///
 /// The proxy of `Gateway` uses it at both ends of a call.
-package struct RelayReader: Sendable {
+package struct ProxyFrameReader: Sendable {
     package enum Kind: Equatable, Sendable {
         case request
         /// With `isToHead`, the response has no content, whatever length it states.
@@ -26,7 +26,7 @@ package struct RelayReader: Sendable {
     private static let sharedBytes = 4 * 1024
 
     private let kind: Kind
-    private let limits: RelayLimits
+    private let limits: ProxyLimits
     private var state = State.head
     private var hasProceeded = false
     private var input: [UInt8] = []
@@ -36,7 +36,7 @@ package struct RelayReader: Sendable {
     /// Missing bytes of the body; `nil` if its length is unknown.
     private var bodyLeft: Int?
 
-    package init(_ kind: Kind, limits: RelayLimits = RelayLimits()) {
+    package init(_ kind: Kind, limits: ProxyLimits = ProxyLimits()) {
         self.kind = kind
         self.limits = limits
     }
@@ -55,7 +55,7 @@ package struct RelayReader: Sendable {
     }
 
     /// The next event, if it has arrived.
-    package mutating func next() throws(RelayFault) -> RelayEvent? {
+    package mutating func next() throws(ProxyFault) -> ProxyEvent? {
         guard input.count > index else {
             // An idle stream keeps no buffer.
             input = []
@@ -64,35 +64,35 @@ package struct RelayReader: Sendable {
         }
         if contentLeft > 0 { return takeContent() }
         guard state != .done else { throw .incomplete }
-        guard let type = RelayFrameType(rawValue: input[index]), mayCome(type) else {
+        guard let type = ProxyFrameType(rawValue: input[index]), mayCome(type) else {
             throw .unexpectedType
         }
-        guard input.count - index >= RelayWriter.overhead else { return nil }
+        guard input.count - index >= ProxyFrameWriter.overhead else { return nil }
         let count = (1..<5).reduce(0) { $0 << 8 | Int(input[index + $1]) }
         if type == .content {
-            index += RelayWriter.overhead
+            index += ProxyFrameWriter.overhead
             try beginContent(count)
             return takeContent()
         }
         guard count <= limits.headBytes else { throw .tooLarge }
-        guard input.count - index - RelayWriter.overhead >= count else { return nil }
-        let start = index + RelayWriter.overhead
+        guard input.count - index - ProxyFrameWriter.overhead >= count else { return nil }
+        let start = index + ProxyFrameWriter.overhead
         index = start + count
         return try read(type, cursor(start..<start + count))
     }
 
     /// The fields of a head share the memory of its frame: small input is not copied for them.
-    private func cursor(_ frame: Range<Int>) -> RelayCursor {
-        guard input.count > Self.sharedBytes else { return RelayCursor(input, frame) }
-        return RelayCursor(Array(input[frame]), 0..<frame.count)
+    private func cursor(_ frame: Range<Int>) -> ProxyFrameCursor {
+        guard input.count > Self.sharedBytes else { return ProxyFrameCursor(input, frame) }
+        return ProxyFrameCursor(Array(input[frame]), 0..<frame.count)
     }
 
     /// Throws unless the message is complete; call this at the end of the bytes.
-    package func finish() throws(RelayFault) {
+    package func finish() throws(ProxyFault) {
         guard state == .done, index == input.count else { throw .incomplete }
     }
 
-    private func mayCome(_ type: RelayFrameType) -> Bool {
+    private func mayCome(_ type: ProxyFrameType) -> Bool {
         switch (type, state) {
         case (.content, .body), (.end, .body): true
         case (.request, .head): kind == .request
@@ -104,7 +104,7 @@ package struct RelayReader: Sendable {
 
     // MARK: Content
 
-    private mutating func beginContent(_ count: Int) throws(RelayFault) {
+    private mutating func beginContent(_ count: Int) throws(ProxyFault) {
         guard count > 0 else { throw .malformed }
         if let left = bodyLeft {
             guard count <= left else { throw .length }
@@ -113,7 +113,7 @@ package struct RelayReader: Sendable {
         contentLeft = count
     }
 
-    private mutating func takeContent() -> RelayEvent? {
+    private mutating func takeContent() -> ProxyEvent? {
         let count = min(contentLeft, input.count - index)
         guard count > 0 else { return nil }
         contentLeft -= count
@@ -124,11 +124,11 @@ package struct RelayReader: Sendable {
     // MARK: Heads
 
     private mutating func read(
-        _ type: RelayFrameType,
-        _ contents: RelayCursor
-    ) throws(RelayFault) -> RelayEvent {
+        _ type: ProxyFrameType,
+        _ contents: ProxyFrameCursor
+    ) throws(ProxyFault) -> ProxyEvent {
         var cursor = contents
-        let event: RelayEvent
+        let event: ProxyEvent
         switch type {
         case .request:
             event = .request(try request(&cursor))
@@ -138,11 +138,11 @@ package struct RelayReader: Sendable {
             hasProceeded = true
             event = .proceed
         case .refusal:
-            guard let code = RelayRefusal.Code(rawValue: UInt8(try cursor.number(1))) else {
+            guard let code = ProxyRefusal.Code(rawValue: UInt8(try cursor.number(1))) else {
                 throw .invalid
             }
             state = .done
-            event = .refusal(RelayRefusal(code, decoding: cursor.rest()))
+            event = .refusal(ProxyRefusal(code, decoding: cursor.rest()))
         case .end, .content:
             guard bodyLeft ?? 0 == 0 else { throw .length }
             state = .done
@@ -152,14 +152,15 @@ package struct RelayReader: Sendable {
         return event
     }
 
-    private mutating func request(_ cursor: inout RelayCursor) throws(RelayFault) -> RelayedRequest
+    private mutating func request(_ cursor: inout ProxyFrameCursor) throws(ProxyFault)
+        -> RequestFrame
     {
         let flags = try cursor.number(1)
         guard flags <= 3 else { throw .malformed }
         let method = try cursor.text(countBytes: 1)
         let target = try cursor.text(countBytes: 2)
         let length = try cursor.length()
-        let head = RelayedRequest(
+        let head = RequestFrame(
             HTTPMethod(method),
             target,
             fields: try cursor.fields(limits),
@@ -176,8 +177,8 @@ package struct RelayReader: Sendable {
     }
 
     private mutating func response(
-        _ cursor: inout RelayCursor
-    ) throws(RelayFault) -> RelayedResponse {
+        _ cursor: inout ProxyFrameCursor
+    ) throws(ProxyFault) -> ResponseFrame {
         let code = try cursor.number(2)
         let isUpgrade = code == 101 && kind == .responseToUpgrade
         guard (200...599).contains(code) || isUpgrade else { throw .invalid }
@@ -189,24 +190,24 @@ package struct RelayReader: Sendable {
             isUpgrade || (status.allowsContent && kind != .response(isToHead: true))
         bodyLeft = hasContent ? length.bytes : 0
         state = .body
-        return RelayedResponse(status, fields: fields, length: length.bytes)
+        return ResponseFrame(status, fields: fields, length: length.bytes)
     }
 }
 
 /// The events of a relayed message, in this order; the last one is `end` or `refusal`.
-package enum RelayEvent: Equatable, Sendable {
-    case request(RelayedRequest)
+package enum ProxyEvent: Equatable, Sendable {
+    case request(RequestFrame)
     /// The remote node asks for the body of the request.
     case proceed
-    case response(RelayedResponse)
+    case response(ResponseFrame)
     /// Shares the memory of the bytes that were handed in.
     case content(ArraySlice<UInt8>)
     case end(trailers: HeaderFields)
-    case refusal(RelayRefusal)
+    case refusal(ProxyRefusal)
 }
 
 /// Parses the contents of one frame.
-struct RelayCursor {
+struct ProxyFrameCursor {
     private let bytes: [UInt8]
     private var index: Int
     private let end: Int
@@ -218,7 +219,7 @@ struct RelayCursor {
         end = range.upperBound
     }
 
-    mutating func number(_ count: Int) throws(RelayFault) -> UInt64 {
+    mutating func number(_ count: Int) throws(ProxyFault) -> UInt64 {
         guard end - index >= count else { throw .malformed }
         var number: UInt64 = 0
         for _ in 0..<count {
@@ -228,14 +229,14 @@ struct RelayCursor {
         return number
     }
 
-    mutating func take(_ count: Int) throws(RelayFault) -> Range<Int> {
+    mutating func take(_ count: Int) throws(ProxyFault) -> Range<Int> {
         guard end - index >= count else { throw .malformed }
         defer { index += count }
         return index..<index + count
     }
 
     /// Reads a text behind its length, which takes `countBytes`.
-    mutating func text(countBytes: Int) throws(RelayFault) -> String {
+    mutating func text(countBytes: Int) throws(ProxyFault) -> String {
         let range = try take(Int(try number(countBytes)))
         return String(decoding: bytes[range], as: UTF8.self)
     }
@@ -245,8 +246,8 @@ struct RelayCursor {
         return bytes[index..<end]
     }
 
-    /// Reads the length of the body, as `RelayWriter` writes it.
-    mutating func length() throws(RelayFault) -> ClientRequest.Length {
+    /// Reads the length of the body, as `ProxyFrameWriter` writes it.
+    mutating func length() throws(ProxyFault) -> ClientRequest.Length {
         switch (try number(1), Int(exactly: try number(8))) {
         case (0, 0?): return .none
         case (1, let count?): return .known(count)
@@ -256,7 +257,7 @@ struct RelayCursor {
     }
 
     /// Reads fields, which share the memory of the frame.
-    mutating func fields(_ limits: RelayLimits) throws(RelayFault) -> HeaderFields {
+    mutating func fields(_ limits: ProxyLimits) throws(ProxyFault) -> HeaderFields {
         let count = Int(try number(2))
         guard count <= limits.fields else { throw .tooLarge }
         guard count > 0 else { return HeaderFields() }
@@ -275,7 +276,7 @@ struct RelayCursor {
         return HeaderFields(storage: bytes, entries: entries)
     }
 
-    func finish() throws(RelayFault) {
+    func finish() throws(ProxyFault) {
         guard index == end else { throw .malformed }
     }
 }

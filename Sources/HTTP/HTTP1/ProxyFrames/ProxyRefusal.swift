@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Why the node beside an application responds in place of it.
-package struct RelayRefusal: Error, Equatable, Sendable {
+package struct ProxyRefusal: Error, Equatable, Sendable {
     package enum Code: UInt8, CaseIterable, Sendable {
         /// The node has no upstream.
         case noUpstream = 1

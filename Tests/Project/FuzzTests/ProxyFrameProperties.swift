@@ -4,21 +4,21 @@
 
 /// A relayed message of a hostile peer: however its bytes are split it is read the same, nothing
 /// that is read could break out of a line of HTTP, and what is read can be sent on.
-enum RelayProperties {
+enum ProxyFrameProperties {
     private struct Record: Equatable {
-        var events: [RelayEvent] = []
+        var events: [ProxyEvent] = []
         var content: [UInt8] = []
-        var fault: RelayFault?
+        var fault: ProxyFault?
     }
 
     /// Throws what does not hold for this input; its first byte chooses the side and the pieces.
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
         var choices = Choices(input)
         let choice = choices.byte()
-        let kind: RelayReader.Kind =
+        let kind: ProxyFrameReader.Kind =
             choice % 3 == 0 ? .request : .response(isToHead: choice % 3 == 1)
         let bytes = choices.bytes
-        var limits = RelayLimits()
+        var limits = ProxyLimits()
         limits.headBytes = 512
         limits.fields = 8
         let whole = try read([bytes], kind, limits)
@@ -31,12 +31,12 @@ enum RelayProperties {
 
     private static func read(
         _ pieces: [[UInt8]],
-        _ kind: RelayReader.Kind,
-        _ limits: RelayLimits
+        _ kind: ProxyFrameReader.Kind,
+        _ limits: ProxyLimits
     ) throws(BrokenProperty) -> Record {
-        var reader = RelayReader(kind, limits: limits)
+        var reader = ProxyFrameReader(kind, limits: limits)
         var record = Record()
-        do throws(RelayFault) {
+        do throws(ProxyFault) {
             for piece in pieces {
                 reader.receive(piece)
                 while let event = try reader.next() {
@@ -55,7 +55,7 @@ enum RelayProperties {
         return record
     }
 
-    private static func checkLines(_ event: RelayEvent) throws(BrokenProperty) {
+    private static func checkLines(_ event: ProxyEvent) throws(BrokenProperty) {
         let fields: HeaderFields
         switch event {
         case .request(let head):
@@ -76,23 +76,25 @@ enum RelayProperties {
     /// What was read whole is read the same when it is written again.
     private static func checkAgain(
         _ record: Record,
-        _ kind: RelayReader.Kind
+        _ kind: ProxyFrameReader.Kind
     ) throws(BrokenProperty) {
         var bytes: [UInt8] = []
         for event in record.events {
             switch event {
-            case .request(let head): bytes += RelayWriter.request(head) ?? []
-            case .response(let head): bytes += RelayWriter.response(head) ?? []
-            case .proceed: bytes += RelayWriter.proceed
-            case .refusal(let refusal): bytes += RelayWriter.refusal(refusal)
+            case .request(let head): bytes += ProxyFrameWriter.request(head) ?? []
+            case .response(let head): bytes += ProxyFrameWriter.response(head) ?? []
+            case .proceed: bytes += ProxyFrameWriter.proceed
+            case .refusal(let refusal): bytes += ProxyFrameWriter.refusal(refusal)
             case .end(let trailers):
-                if !record.content.isEmpty { bytes += RelayWriter.content(record.content[...]) }
-                bytes += RelayWriter.end(trailers)
+                if !record.content.isEmpty {
+                    bytes += ProxyFrameWriter.content(record.content[...])
+                }
+                bytes += ProxyFrameWriter.end(trailers)
             case .content: break
             }
         }
         // A sentence that was no text has grown.
-        let again = try read([bytes], kind, RelayLimits())
+        let again = try read([bytes], kind, ProxyLimits())
         try hold(again == record, "written again: \(again), not \(record)")
     }
 }

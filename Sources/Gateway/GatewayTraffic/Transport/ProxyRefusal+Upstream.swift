@@ -4,14 +4,14 @@ import HTTP1
 import HTTPClient
 
 /// What the node beside an application replies in place of the application's response.
-extension RelayRefusal {
-    static let tooManyStreams = RelayRefusal(
+extension ProxyRefusal {
+    static let tooManyStreams = ProxyRefusal(
         .overloaded,
         "It has too many open requests to the application (--proxy-streams, or its limit of open "
             + "files); nothing was done."
     )
 
-    static let largeHead = RelayRefusal(
+    static let largeHead = ProxyRefusal(
         .broken,
         "The headers of the application's response are too large; make them shorter.",
         cause: .responseBegun

@@ -7,7 +7,7 @@ import Testing
 @testable import Memberlist
 
 /// A node among the members of another program: their broadcasts, and their order (protocol §22.3).
-@Suite(.scoped) struct RelayTests {
+@Suite(.scoped) struct RebroadcastTests {
     /// An author and a reader without lanes, and a node with lanes between them.
     private struct Trio {
         let author: Node

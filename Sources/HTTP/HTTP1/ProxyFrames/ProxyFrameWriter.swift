@@ -5,7 +5,7 @@ import TextForms
 /// Serializes an HTTP message into frames.
 ///
 /// The proxy of `Gateway` uses it at both ends of a call.
-package enum RelayWriter {
+package enum ProxyFrameWriter {
     /// Bytes of type and length.
     package static let overhead = 5
 
@@ -13,9 +13,9 @@ package enum RelayWriter {
     ///
     /// - Returns: `nil` if the head exceeds the limits.
     package static func request(
-        _ head: RelayedRequest,
+        _ head: RequestFrame,
         isWhole: Bool = false,
-        limits: RelayLimits = RelayLimits()
+        limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
         let method = head.method.name.utf8
         let target = head.target.utf8
@@ -35,8 +35,8 @@ package enum RelayWriter {
 
     /// - Returns: `nil` if the head exceeds the limits.
     package static func response(
-        _ head: RelayedResponse,
-        limits: RelayLimits = RelayLimits()
+        _ head: ResponseFrame,
+        limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
         var frame = begin(.response, reserving: 64, head.fields)
         append(UInt64(head.status.code), bytes: 2, to: &frame)
@@ -56,7 +56,7 @@ package enum RelayWriter {
 
     /// Appends a frame of content; `bytes` must not be empty.
     static func append(content bytes: ArraySlice<UInt8>, to frames: inout [UInt8]) {
-        frames.append(RelayFrameType.content.rawValue)
+        frames.append(ProxyFrameType.content.rawValue)
         append(UInt64(bytes.count), bytes: 4, to: &frames)
         frames += bytes
     }
@@ -64,7 +64,7 @@ package enum RelayWriter {
     /// Drops trailers that exceed the limits, which is always allowed (RFC 9110 §6.5.1).
     package static func end(
         _ trailers: HeaderFields = HeaderFields(),
-        limits: RelayLimits = RelayLimits()
+        limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8] {
         guard !trailers.isEmpty else { return emptyEnd }
         var frame = begin(.end, reserving: 16, trailers)
@@ -74,23 +74,23 @@ package enum RelayWriter {
     }
 
     /// The last frame of a message without trailers.
-    private static let emptyEnd: [UInt8] = [RelayFrameType.end.rawValue, 0, 0, 0, 2, 0, 0]
+    private static let emptyEnd: [UInt8] = [ProxyFrameType.end.rawValue, 0, 0, 0, 2, 0, 0]
 
-    package static func refusal(_ refusal: RelayRefusal) -> [UInt8] {
-        var frame = begin(.refusal, reserving: RelayRefusal.sentenceBytes, HeaderFields())
+    package static func refusal(_ refusal: ProxyRefusal) -> [UInt8] {
+        var frame = begin(.refusal, reserving: ProxyRefusal.sentenceBytes, HeaderFields())
         frame.append(refusal.code.rawValue)
         frame += refusal.encoded
         finish(&frame)
         return frame
     }
 
-    package static var proceed: [UInt8] { [RelayFrameType.proceed.rawValue, 0, 0, 0, 0] }
+    package static var proceed: [UInt8] { [ProxyFrameType.proceed.rawValue, 0, 0, 0, 0] }
 
     // MARK: Frames
 
     /// Begins a frame with room for its length, which `finish` writes.
     private static func begin(
-        _ type: RelayFrameType,
+        _ type: ProxyFrameType,
         reserving count: Int,
         _ fields: HeaderFields
     ) -> [UInt8] {
@@ -122,7 +122,7 @@ package enum RelayWriter {
     private static func append(
         _ fields: HeaderFields,
         to frame: inout [UInt8],
-        _ limits: RelayLimits
+        _ limits: ProxyLimits
     ) -> Bool {
         guard fields.count <= min(limits.fields, 0xFFFF) else { return false }
         append(UInt64(fields.count), bytes: 2, to: &frame)
@@ -154,7 +154,7 @@ package enum RelayWriter {
 /// Sends content in frames, within a window of bytes that the other node has not taken.
 ///
 /// Small pieces that have to wait are joined, because frames of one byte are mostly overhead.
-package struct RelaySender: Sendable {
+package struct ProxyFrameSender: Sendable {
     /// Most bytes that may be written and not taken.
     private let window: Int
     /// Bytes that are written and not taken.
@@ -166,7 +166,7 @@ package struct RelaySender: Sendable {
     private var end: [UInt8]?
 
     /// Most bytes of content in a frame.
-    package static let largestPiece = 64 * 1024 - RelayWriter.overhead
+    package static let largestPiece = 64 * 1024 - ProxyFrameWriter.overhead
 
     package init(window: Int) { self.window = window }
 
@@ -195,11 +195,11 @@ package struct RelaySender: Sendable {
     ///
     /// - Returns: whether the last frame is among them.
     package mutating func takeAll(into frames: inout [UInt8], upTo limit: Int) -> Bool {
-        let content = waiting == 0 ? 0 : waiting + RelayWriter.overhead
+        let content = waiting == 0 ? 0 : waiting + ProxyFrameWriter.overhead
         let count = frames.count + content + (end?.count ?? 0)
         guard count <= limit else { return false }
         frames.reserveCapacity(count)
-        if waiting > 0 { RelayWriter.append(content: backlog[written...], to: &frames) }
+        if waiting > 0 { ProxyFrameWriter.append(content: backlog[written...], to: &frames) }
         if let end { frames += end }
         defer { (backlog, written, end) = ([], 0, nil) }
         return end != nil
@@ -208,11 +208,11 @@ package struct RelaySender: Sendable {
     /// The next frame to write; `nil` while it has to wait.
     package mutating func next() -> (bytes: [UInt8], isLast: Bool)? {
         if !backlog.isEmpty {
-            let room = window - outstanding - RelayWriter.overhead
+            let room = window - outstanding - ProxyFrameWriter.overhead
             let count = min(waiting, Self.largestPiece)
             // A small frame costs as much as a large one: wait for half a window.
             guard room >= count || room >= window / 2 else { return nil }
-            let piece = RelayWriter.content(backlog[written..<written + min(count, room)])
+            let piece = ProxyFrameWriter.content(backlog[written..<written + min(count, room)])
             written += min(count, room)
             if waiting == 0 { (backlog, written) = ([], 0) }
             outstanding += piece.count

@@ -11,31 +11,31 @@ import Reactor
 import ServiceRouting
 
 /// How a listener shows an application to the client of one request.
-protocol RelayFront: Sendable {
+protocol ClientFront: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String? { get }
     /// Whether clients may be slow, so that bodies wait here and not at the application.
     var buffersBodies: Bool { get }
 
     /// The head for the application; throws if the request must not be relayed.
-    func head(of request: Request) throws(Problem) -> RelayedRequest
+    func head(of request: Request) throws(Problem) -> RequestFrame
     /// The instance that a sticky request wants.
     func key(of request: Request) -> Affinity?
     /// The head for the client; `instance` is given if this node has chosen it.
-    func response(_ head: RelayedResponse, from instance: InstanceKey?, through relay: String?)
+    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
         -> Response
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields
     func response(for problem: Problem) -> Response
 }
 
-extension RelayFront {
+extension ClientFront {
     var forwardedClient: String? { nil }
     var buffersBodies: Bool { false }
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
 }
 
 /// Begins the requests of all listeners to applications.
-package final class RequestRelay: Sendable {
+package final class RequestProxy: Sendable {
     enum Destination: Sendable {
         /// The application that this member has as its upstream.
         case member(String)
@@ -44,12 +44,12 @@ package final class RequestRelay: Sendable {
 
     /// A request that is accepted, and has no instance yet.
     struct Order {
-        var head: RelayedRequest
+        var head: RequestFrame
         /// The fields as the client has sent them, which its trailers must not repeat.
         let clientFields: HeaderFields
         let key: Affinity?
         let destination: Destination
-        let front: any RelayFront
+        let front: any ClientFront
     }
 
     /// Where a request goes first.
@@ -98,7 +98,7 @@ package final class RequestRelay: Sendable {
     func relay(
         _ request: Request,
         _ client: StreamedExchange,
-        front: any RelayFront,
+        front: any ClientFront,
         to destination: Destination,
         for site: SiteKey? = nil
     ) -> StreamedReply {
@@ -109,7 +109,7 @@ package final class RequestRelay: Sendable {
         let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {
-            var head: RelayedRequest = try front.head(of: request)
+            var head: RequestFrame = try front.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
             if head.fields.logsInConnection {
                 // No client can compute this value, because each process hashes with a random key.
@@ -166,7 +166,7 @@ package final class RequestRelay: Sendable {
 
     /// Begins one attempt: within this loop for an instance on this host, or else over a lane.
     func transport(
-        of head: RelayedRequest,
+        of head: RequestFrame,
         to member: String,
         _ attempt: ServiceTraffic.Attempt?,
         on loop: EventLoop,
@@ -186,7 +186,7 @@ package final class RequestRelay: Sendable {
             service: attempt?.service ?? .upstream,
             id: attempt?.instance.id
         )
-        do throws(RelayRefusal) {
+        do throws(ProxyRefusal) {
             return try ApplicationTransport(
                 head,
                 from: member,

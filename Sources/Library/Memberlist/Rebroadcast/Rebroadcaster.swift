@@ -12,7 +12,7 @@ import Wire
 /// that only listens uses up these transmissions. Random gossip would spend the repetitions on
 /// pingd nodes too, so this type sends each new broadcast straight to the members that are not
 /// pingd.
-final class BroadcastRelay {
+final class Rebroadcaster {
     /// Members that get a broadcast; if there are more, chance selects.
     ///
     /// memberlist sends a broadcast this often in a cluster of up to 9,999 members.

@@ -3,7 +3,7 @@
 /// The frames of an HTTP message that one node relays to another (lane protocol §8).
 ///
 /// A frame is one byte of type, four bytes of length, and the contents.
-package enum RelayFrameType: UInt8, Sendable {
+package enum ProxyFrameType: UInt8, Sendable {
     case request = 1
     case response = 2
     case content = 3
@@ -14,7 +14,7 @@ package enum RelayFrameType: UInt8, Sendable {
 }
 
 /// The head of a relayed request.
-package struct RelayedRequest: Equatable, Sendable {
+package struct RequestFrame: Equatable, Sendable {
     package var method: HTTPMethod
     /// The percent-encoded path and query.
     package var target: String
@@ -43,7 +43,7 @@ package struct RelayedRequest: Equatable, Sendable {
 }
 
 /// The head of a relayed response.
-package struct RelayedResponse: Equatable, Sendable {
+package struct ResponseFrame: Equatable, Sendable {
     package var status: HTTPStatus
     package var fields: HeaderFields
     /// Bytes of the content, if known; for HEAD, those that GET would get.
@@ -163,7 +163,7 @@ extension HeaderFields {
 }
 
 /// The limits for the frames of a peer.
-package struct RelayLimits: Equatable, Sendable {
+package struct ProxyLimits: Equatable, Sendable {
     /// Bytes of a frame other than content.
     package var headBytes = 128 * 1024
     /// Fields of a head, and of trailers.
@@ -173,7 +173,7 @@ package struct RelayLimits: Equatable, Sendable {
 }
 
 /// Why the frames of a peer are refused.
-package enum RelayFault: String, Error, Hashable, Sendable {
+package enum ProxyFault: String, Error, Hashable, Sendable {
     /// The type of a frame is unknown, or not allowed at this place.
     case unexpectedType = "unexpected-type"
     /// A frame exceeds the limits.
