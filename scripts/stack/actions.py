@@ -93,6 +93,22 @@ def deploy(trial: Trial, host: Host) -> None:
         request.text == f"shop {version}" for request in trial.seen.requests[-100:]))
 
 
+def roll_back(trial: Trial, host: Host) -> None:
+    if shops(host) == ["shop@v1.service"]:
+        deploy(trial, host)
+    host.run(commands("Roll back"))
+    expect("the first version alone", lambda: shops(host) == ["shop@v1.service"])
+
+
+def retire_fifth_host(trial: Trial, host: Host) -> None:
+    """The host returns afterwards, because the other actions need it."""
+    trial.stack.follow("Retire a host")
+    witness = trial.stack.hosts[MONITOR]
+    expect("the host to be forgotten", lambda: len(NAMES) - 1 == len(
+        trial.stack.get(witness, "/members").get("members", [])))
+    host.run("systemctl enable --now pingd worker")
+
+
 def deploy_what_cannot_start(trial: Trial, host: Host) -> None:
     before = shops(host)
     with edited_shop(trial, "import missing_module"):
@@ -310,14 +326,15 @@ def is_quiet(action: Action, name: str) -> bool:
     """Whether the action affects neither visitors nor jobs, so that no node may warn."""
     if action in (upgrade, reboot):
         return name != DATABASE
-    return action in (deploy, reload, rotate_keys, restart_worker, drain, add_fifth_host, add_alerts)
+    return action in (deploy, roll_back, reload, rotate_keys, restart_worker, drain,
+                      add_fifth_host, retire_fifth_host, add_alerts)
 
 
 # Each action, with the hosts among which the seed draws.
 PLANNED: list[tuple[Action, list[str]]] = [
     (deploy, WEBS), (deploy_what_cannot_start, WEBS), (reload, NAMES),
     (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
-    (restart_worker, WORKERS), (drain, WEBS),
+    (restart_worker, WORKERS), (drain, WEBS), (roll_back, WEBS), (retire_fifth_host, ["back3"]),
 ]
 FAULTS: list[tuple[Action, list[str]]] = [
     (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),

@@ -24,7 +24,7 @@ import Testing
         let node = try NodeProcess("node", ["--advertise", "127.0.0.2", "--join", picky.address])
         try eventually { try node.ask("GET /status").body.contains("node was refused") }
         #expect(try node.ask("GET /readyz").status == 503)
-        #expect(node.program.errors.text.contains("refuses this node"))
+        try eventually { node.program.errors.text.contains("refuses this node") }
         #expect(!node.program.errors.text.contains("joined the cluster"))
     }
 

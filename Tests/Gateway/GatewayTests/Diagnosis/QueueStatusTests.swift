@@ -15,7 +15,7 @@ import Testing
 @testable import GatewayHealth
 @testable import GatewayMessages
 
-/// What `status`, the doctor and the metrics of real nodes say of job queues.
+/// What `status --local`, the doctor and the metrics of real nodes say of job queues.
 @Suite(.scoped) struct QueueStatusTests {
     private struct Cluster {
         /// Has no disk.
@@ -44,12 +44,7 @@ import Testing
             settings.profile.tcpTimeout = .waitLimit
             settings.lanes = true
             settings.join = [front.node.boundAddress]
-            settings.metadata = NodeAdvertisement.metadata(
-                tags: [],
-                nil,
-                jobs: parts.jobTag,
-                findings: .nothing
-            )
+            settings.metadata = NodeAdvertisement.metadata(tags: [], nil, jobs: parts.jobTag)
             holders.append(
                 try await Station.start(settings, GatewaySettings(version: "9.8.7"), parts)
             )
@@ -70,7 +65,7 @@ import Testing
     /// Waits for these errors and warnings, with nothing unchecked.
     private func expect(_ findings: [String], at station: Station) throws {
         try eventually("\(findings) at \(station.node.snapshot.localName)") {
-            let status: StatusBody = try station.served.ask("GET /status").decoded()
+            let status: StatusBody = try station.served.ask("GET /status?local=true").decoded()
             return Self.problems(status.findings) == findings && status.ok == findings.isEmpty
         }
     }
@@ -126,7 +121,7 @@ import Testing
         let added = try #require(front.gateway.core.node).queues.watch.client.added
         #expect(try added.all.names == ["orders"] && calls() > 0)
         try eventually("the empty queue to be forgotten") {
-            try front.served.ask("GET /status").status == 200 && added.all.names.isEmpty
+            try front.served.ask("GET /status?local=true").status == 200 && added.all.names.isEmpty
         }
     }
 
