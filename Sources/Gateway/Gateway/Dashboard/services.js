@@ -47,6 +47,7 @@ const services = (() => {
 
   const stateOf = service => {
     if (service.healthy === 0) return service.notKnown ? ["left", "not known"] : ["dead", "down"];
+    if (hangs(service.name)) return ["dead", "hanging"];
     if (urgency(service) === 2) return ["suspect", "with errors"];
     return service.instances.some(each => Object.hasOwn(HEALTH_TONES, each.health)
       && each.health !== "healthy") ? ["suspect", "impaired"] : ["alive", "up"];

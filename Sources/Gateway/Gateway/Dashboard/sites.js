@@ -15,6 +15,7 @@ const sites = (() => {
       return (service ? service.notKnown : !isComplete) ? ["left", "not known"] : ["dead", "down"];
     }
     if (certificateError(site.split("/")[0])) return ["dead", "no certificate"];
+    if (hangs(figures.service)) return ["dead", "hanging"];
     if (figures.errors > figures.requests / 2) return ["dead", "failing"];
     return isFailing(figures) ? ["suspect", "with errors"] : ["alive", "up"];
   };

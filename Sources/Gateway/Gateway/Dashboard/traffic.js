@@ -4,6 +4,10 @@
 const errorShare = row => row?.requests > 0 ? row.errors / row.requests : 0;
 const isFailing = row => errorShare(row) >= 0.005;
 
+/* Requests that hang are in no figure yet. */
+const hangs = service => findings()
+  .some(({ code, subject }) => code === "service-hanging" && subject === service);
+
 /* Without a row, `isComplete` tells "no requests" from "not known". */
 const figuresOf = (row, isComplete) => make("span", { class: "traffic" }, ...row ? [
   make("span", {}, rate(row.perSecond)), " ",
