@@ -25,7 +25,7 @@ struct SerfTests {
         let listed = try serf.lists("swift1", "alive")
         #expect(listed.addr == swift.address)
         let own = "1@127.0.0.1:\(swift.httpPort)"
-        #expect(listed.tags == ["zone": "1a", "pingd": own])
+        #expect(listed.tags == ["zone": "1a", "pingd": own, "pingd.found": "0"])
         try swift.sees(alive: "serf1", "swift1")
 
         // What Serf tells its own kind is no trouble of ours.
