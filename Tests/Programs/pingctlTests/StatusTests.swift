@@ -128,6 +128,18 @@ import Testing
         )
     }
 
+    @Test func `another member's words cannot steer the terminal`() throws {
+        let text = "a\u{1B}[2Jb"
+        var finding = FindingBody(code: text, severity: "error", summary: text, advice: text)
+        finding.subject = text
+        finding.evidence = [text]
+        finding.reportedBy = [text]
+        finding.reportedAt = text
+        let outcome = try run(["status"], try CannedServer(Self.status([finding])))
+        #expect(outcome.status == 1 && outcome.output.contains("reported by a"))
+        #expect(!outcome.output.unicodeScalars.contains("\u{1B}"))
+    }
+
     @Test func `each of several nodes has its block, and one in trouble decides`() throws {
         let (well, ill) = (
             try CannedServer(Self.status([])), try CannedServer(Self.status([Self.finding]))

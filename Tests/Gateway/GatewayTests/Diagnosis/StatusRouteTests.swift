@@ -4,6 +4,7 @@ import GatewayAPI
 import LinkDiagnosis
 import Messaging
 import Synchronization
+import TestNodes
 import TestSupport
 import Testing
 
@@ -47,6 +48,24 @@ import Testing
             status = try $0.ask("GET /status").decoded()
         }
         return try #require(status)
+    }
+
+    @Test func `an earlier release is asked for its view, and another program is counted`()
+        async throws
+    {
+        let front = try await Station.start("front")
+        func member(_ name: String) async throws -> Node {
+            try await Node.forTest(name) { $0.lanes = true }
+        }
+        let (old, other) = (try await member("old"), try await member("other"))
+        let finding = #"{"code":"later","severity":"error","summary":"Full.","advice":"Free it."}"#
+        try old.serve("pingd.view") { _ in Array(#"{"findings":[\#(finding)]}"#.utf8) }
+        for node in [old, other] { _ = await node.join([front.node.advertisedAddress]) }
+        try eventually {
+            let status: StatusBody = try front.served.ask("GET /status").decoded()
+            return status.reports?.older == ["old"] && status.reports?.unable == 1
+                && status.findings.map(\.advice) == ["On old: Free it."]
+        }
     }
 
     @Test func `a node that knows a death only from another asks that one for the cause`()
