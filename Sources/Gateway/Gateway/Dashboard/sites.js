@@ -50,7 +50,7 @@ const sites = (() => {
       const service = byName.get(site.figures.service);
       return { site, service, state: stateOf(site, service, isComplete) };
     });
-    const rank = ({ state: [tone] }) => ["dead", "suspect", "left", "alive"].indexOf(tone);
+    const rank = ({ state: [tone] }) => rankOfTone(tone);
     const silent = [...traffic.notKnown, ...traffic.sitesNotKnown];
     // Sites that were shown do not vanish with their gateways.
     if (all.length > 0 || silent.length + countMissing() === 0) $("sites").hidden = all.length === 0;

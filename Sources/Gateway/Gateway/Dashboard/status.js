@@ -3,6 +3,9 @@
 
 const paintFindings = findingList($("findings"), $("more-findings"));
 
+/* Orders the tones of badges, the worst first. */
+const rankOfTone = tone => ["dead", "suspect", "left", "alive"].indexOf(tone);
+
 /* One button each for the sites, services and queues, which counts their states. */
 const overview = (() => {
   const cards = ["sites", "services", "queues"];
@@ -19,7 +22,7 @@ const overview = (() => {
     for (const [tone, word] of part.states ?? []) {
       counts.set(word, [tone, (counts.get(word)?.[1] ?? 0) + 1]);
     }
-    const rank = ([, [tone]]) => ["dead", "suspect", "left", "alive"].indexOf(tone);
+    const rank = ([, [tone]]) => rankOfTone(tone);
     buttons.get(id).replaceChildren(make("strong", {}, part.label), ...part.states === undefined
       ? [make("span", { class: "badge left" }, "not known")]
       : [...counts].sort((a, b) => rank(a) - rank(b)).map(([word, [tone, count]]) =>

@@ -35,7 +35,7 @@ const readTraffic = body => {
     sites: [], sitesNotKnown: [], ...body,
     isComplete: body.notKnown.length === 0,
     rowOf: (service, { member, id } = {}) => rows.get(keyOf(service, member, id)),
-    /* The failures that `matches` accepts, behind one click; nothing if there are none. */
+    /* Lists the failed requests for which `matches` is true; returns "" if no request matches. */
     failureList: (key, matches) => {
       const failures = (body.failures ?? []).filter(matches);
       if (failures.length === 0) return "";
