@@ -22,30 +22,21 @@ final class FindingCollector: Sendable {
     }
 
     private struct State: Sendable {
-        var poll: (start: Instant, reports: Task<MemberReports, Never>)?
         var copies: [String: FindingPoll.Copy] = [:]
         var releases: [String: Release] = [:]
     }
 
-    /// For how long clients share one poll.
-    private static let sharingTime: Duration = .milliseconds(500)
     /// How long each of the two rounds may take.
     private static let timeout: Duration = .seconds(2)
 
     private let access: NodeAccess
+    private let polls = SharedTask<MemberReports>(for: .milliseconds(500))
     private let state = Mutex(State())
 
     init(_ access: NodeAccess) { self.access = access }
 
     func collect() async -> MemberReports {
-        let now = MonotonicClock.now
-        let reports: Task<MemberReports, Never> = state.withLock { state in
-            if let poll = state.poll, now - poll.start < Self.sharingTime { return poll.reports }
-            let reports = Task { await poll(access.roster.soFar.snapshot) }
-            state.poll = (now, reports)
-            return reports
-        }
-        return await reports.value
+        await polls.value { [self] in await poll(access.roster.soFar.snapshot) }
     }
 
     private func poll(_ roster: MemberSnapshot) async -> MemberReports {

@@ -17,13 +17,9 @@ package final class OwnFindings: Sendable {
         var shared = SharedFindings()
         /// When this node first found each of the present problems.
         var starts: [FindingCause: String] = [:]
-        /// The latest examination that another member has asked for.
-        var call: (start: Instant, result: Task<Bool, Never>)?
         var tagChange: Instant?
     }
 
-    /// For how long members that ask share one examination.
-    private static let sharingTime: Duration = .milliseconds(500)
     /// A tag that does not get worse stays this long for each member.
     ///
     /// So findings that come and go at all members cannot crowd out the gossip about failures.
@@ -31,6 +27,8 @@ package final class OwnFindings: Sendable {
 
     let examination: SelfExamination
     private let editor: MetadataEditor
+    /// Whether the latest examination that other members have asked for has succeeded.
+    private let calls = SharedTask<Bool>(for: .milliseconds(500))
     private let state = Mutex(State())
 
     init(_ examination: SelfExamination, editor: MetadataEditor) {
@@ -96,14 +94,8 @@ package final class OwnFindings: Sendable {
 
     /// Answers the method `pingd.findings`.
     package func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
-        let now = MonotonicClock.now
-        let result: Task<Bool, Never> = state.withLock { state in
-            if let call = state.call, now - call.start < Self.sharingTime { return call.result }
-            let result = Task { (try? await examine()) != nil }
-            state.call = (now, result)
-            return result
-        }
-        guard await result.value else { throw .failed("The node could not examine itself.") }
+        let isExamined = await calls.value { [self] in (try? await examine()) != nil }
+        guard isExamined else { throw .failed("The node could not examine itself.") }
         return state.withLock(\.shared).json
     }
 

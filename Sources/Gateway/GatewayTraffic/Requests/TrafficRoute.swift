@@ -9,7 +9,6 @@ package import HTTPServer
 package import Memberlist
 import Reactor
 import ServiceRouting
-import Synchronization
 
 /// `GET /traffic`: asks the members which requests they have relayed, and adds their figures.
 ///
@@ -24,7 +23,7 @@ package final class TrafficRoute: Sendable {
     private let access: NodeAccess
     private let monitor: RequestMonitor
     private let sites: PublicRoute
-    private let round = Mutex<(start: Instant, sum: Task<TrafficBody, Never>)?>(nil)
+    private let rounds = SharedTask<TrafficBody>(for: TrafficRoute.timeout)
 
     package init(access: NodeAccess, monitor: RequestMonitor, sites: PublicRoute) {
         self.access = access
@@ -50,14 +49,8 @@ package final class TrafficRoute: Sendable {
     private func traffic(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
         let catalog: ServiceCatalog = try access.roster.services()
-        let now: Instant = MonotonicClock.now
-        let sum: Task<TrafficBody, Never> = round.withLock { round in
-            if let round, now - round.start < Self.timeout { return round.sum }
-            let sum: Task<TrafficBody, Never> = Task { await collect(catalog) }
-            round = (now, sum)
-            return sum
-        }
-        return Response(json: await sum.value, capacity: 1_024)
+        let sum = await rounds.value { [self] in await collect(catalog) }
+        return Response(json: sum, capacity: 1_024)
     }
 
     private func collect(_ catalog: ServiceCatalog) async -> TrafficBody {
