@@ -17,10 +17,10 @@ import Testing
             held = node
             address = node.boundAddress
         }
+        // Each of the node's threads holds it until that thread has started.
+        try eventually { held == nil }
         let other = try await Cluster.node("other")
         #expect(await other.join([address]).contacted == 1)
-        // Its thread made it and may have held it until it began to serve, as it now does.
-        #expect(held == nil)
         #expect(other.snapshot.member(named: "forgotten")?.state == .alive)
         await other.shutdown()
     }
