@@ -6,7 +6,6 @@ import PackageDescription
 let argumentParser: Target.Dependency =
     .product(name: "ArgumentParser", package: "swift-argument-parser")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
-let coreMetrics: Target.Dependency = .product(name: "CoreMetrics", package: "swift-metrics")
 let metrics: Target.Dependency = .product(name: "Metrics", package: "swift-metrics")
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
@@ -41,7 +40,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("BoundedCollections", deque),
         module("JSONText", "TextForms"),
         module("Counting"),
-        module("PrometheusText", coreMetrics),
+        module("PrometheusText", "Counting"),
     ],
     "System": [
         module("CLinux"),
@@ -68,7 +67,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("Membership", "Wire", "Determinism", "TextForms"),
         module("LinkDiagnosis", "Determinism"),
         module("Serf", "Wire", "JSONText", "Determinism"),
-        module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "BoundedCollections", deque),
+        module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
         .target(
             name: "Simulation",
             dependencies: [
@@ -105,6 +104,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("ACME", "GatewayAPI", "JSONText", "TextForms"),
         module("JobQueue", "Determinism", "TextForms"),
         module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
+        module("MessageBuffers", "BoundedCollections", "Determinism", "Messaging", deque),
         module("OutboxProtocol", "Determinism", deque, heap),
         module("OutboxSimulation", "OutboxProtocol", "Simulation", "Determinism"),
         module("ServiceRouting", "Determinism", "TextForms"),
@@ -134,7 +134,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayRequests", "BoundedCollections", "Determinism", "GatewayAPI", "HTTP1",
                 "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist", "Messaging",
                 "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms", "Wire", deque,
-                "Findings", logging,
+                "Findings", "MessageBuffers", logging,
             ]
         ),
         .target(
@@ -143,7 +143,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
                 "Serf", "TextForms", "Wire", "WireSecurity", "JobQueue", "OutboxProtocol", deque,
-                logging,
+                "MessageBuffers", logging,
             ]
         ),
         .target(
@@ -170,8 +170,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayHealth", "GatewayMessages", "GatewayRequests",
                 "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText",
-                "Journal", "Memberlist", "Messaging", "PrometheusText", "Reactor", "Serf", "TLS",
-                "ServiceRouting", "TextForms", "WireSecurity", logging,
+                "Journal", "Memberlist", "Messaging", "Reactor", "Serf", "TLS",
+                "MessageBuffers", "ServiceRouting", "TextForms", "WireSecurity", logging,
             ],
             plugins: ["EmbedFiles"]
         ),
@@ -182,7 +182,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "Gateway", "GatewayHealth", "GatewayTraffic", "GatewayMessages", "GatewayCluster",
                 "GatewayRequests", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
-                "PrometheusText", "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
+                "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
                 "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
                 "Wire", "MemberAddresses", "ServiceRouting", "ACME",
             ]
@@ -204,7 +204,6 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             "TextForms",
             "Determinism",
             "ServiceRouting",
-            heap,
             argumentParser
         ),
     ],
@@ -217,7 +216,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("BoundedCollections", "BoundedCollections"),
         tests("JSONText", "JSONText"),
         tests("Counting", "Counting"),
-        tests("PrometheusText", "PrometheusText"),
+        tests("PrometheusText", "PrometheusText", "Counting"),
     ],
     "System": [
         tests("Reactor", "Reactor")
@@ -233,7 +232,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         module("CapturedVectors", "Wire"),
         tests("Wire", "Wire", "CapturedVectors"),
         tests("WireSecurity", "WireSecurity", "CapturedVectors"),
-        tests("Membership", "Membership", "CapturedVectors"),
+        tests("Membership", "Membership", "Simulation", "CapturedVectors"),
         tests("LinkDiagnosis", "LinkDiagnosis"),
         tests("Serf", "Serf", "CapturedVectors"),
         tests("Messaging", "Messaging"),
@@ -251,6 +250,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("DNS", "DNS"),
         tests("ACME", "ACME"),
         tests("JobQueue", "JobSimulation"),
+        tests("MessageBuffers", "MessageBuffers"),
         tests("OutboxProtocol", "OutboxSimulation"),
         tests("ServiceRouting", "ServiceRouting"),
         tests("Journal", "Journal", "JobSimulation", "journal-writer"),

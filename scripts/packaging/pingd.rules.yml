@@ -542,4 +542,6 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has more metrics than it shows"
-          description: Some of the node's series are missing, so other alerts may be blind.
+          description: >-
+            The node has had more than 1,000 job queues since its start. The emptiest have no
+            series, so the alerts on queues do not see them. Use fewer queues.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Declares a counter or a gauge: its names, its help text, and how it is read from a `Source`.
+/// Declares a counter, gauge or histogram: its names, its help text, and how to read it.
 ///
 /// Each part that counts has a table of these. `GET /self`, `GET /metrics` and the findings all
 /// show the `Readings` of those tables.
@@ -22,12 +22,21 @@ package struct Metric<Source>: Sendable {
     }
 
     package let declaration: MetricDeclaration
-    /// Reads the present numbers, with their names in `GET /self`.
-    package let read: @Sendable (Source) -> [(name: String, value: UInt64)]
+    /// Adds the present numbers to the readings.
+    let read: @Sendable (Source, inout Readings) -> Void
 
     /// The same metric, read from a part of a larger source.
     package func of<Whole>(_ part: @escaping @Sendable (Whole) -> Source) -> Metric<Whole> {
-        Metric<Whole>(declaration: declaration) { [read] in read(part($0)) }
+        Metric<Whole>(declaration: declaration) { [read] in read(part($0), &$1) }
+    }
+
+    /// The same metric, which the library also reports to swift-metrics as `memberlist.LABEL`.
+    ///
+    /// For Prometheus, its family begins with `memberlist_` instead of `pingd_`.
+    package func exported(as label: String) -> Self {
+        var exported = declaration
+        exported.family?.swiftMetricsLabel = label
+        return Self(declaration: exported, read: read)
     }
 }
 
@@ -37,21 +46,13 @@ package struct Metric<Source>: Sendable {
 /// the same with hyphens, unless `named` gives another.
 extension Metric {
     /// A number that only grows.
-    ///
-    /// With `swiftMetrics`, the node reports it to swift-metrics under that label of memberlist's,
-    /// and the name of its family begins with `memberlist_`.
     package static func counter(
         _ family: String,
         _ help: String,
         named name: CountName? = nil,
-        swiftMetrics label: String? = nil,
         _ read: @escaping @Sendable (Source) -> some BinaryInteger & Sendable
     ) -> Self {
-        Self(
-            .counter,
-            MetricDeclaration.Family(name: family, help: help, swiftMetricsLabel: label),
-            [Series(named: name ?? CountName(family: family), read)]
-        )
+        counter(family, help, series: [Series(named: name ?? CountName(family: family), read)])
     }
 
     /// A number that rises and falls; `GET /self` lists it among the queues.
@@ -62,6 +63,20 @@ extension Metric {
         _ read: @escaping @Sendable (Source) -> some BinaryInteger & Sendable
     ) -> Self {
         gauge(family, help, series: [Series(named: name ?? CountName(family: family), read)])
+    }
+
+    /// A distribution, which `GET /self` does not show.
+    package static func histogram(
+        _ family: String,
+        _ help: String,
+        _ read: @escaping @Sendable (Source) -> HistogramCounts?
+    ) -> Self {
+        let declaration = MetricDeclaration(
+            kind: .histogram,
+            family: MetricDeclaration.Family(name: family, help: help),
+            names: .series([])
+        )
+        return Self(declaration: declaration) { $1.histograms[family] = read($0) }
     }
 }
 
@@ -131,7 +146,16 @@ extension Metric {
     ) {
         let names = MetricDeclaration.Names.series(series.map(\.declaration))
         declaration = MetricDeclaration(kind: kind, family: family, names: names)
-        read = { source in series.map { ($0.declaration.name.text, $0.read(source)) } }
+        read = { source, readings in
+            for one in series {
+                let name = one.declaration.name.text
+                if kind == .counter {
+                    readings.counters[name] = one.read(source)
+                } else {
+                    readings.gauges[name] = one.read(source)
+                }
+            }
+        }
     }
 
     private init(
@@ -140,14 +164,18 @@ extension Metric {
         _ counts: @escaping @Sendable (Source) -> [String: some BinaryInteger & Sendable]
     ) {
         declaration = MetricDeclaration(kind: .counter, family: family, names: .prefix(prefix))
-        read = { counts($0).map { (prefix.text + $0.key, UInt64(clamping: $0.value)) } }
+        read = { source, readings in
+            for (label, count) in counts(source) {
+                readings.counters[prefix.text + label] = UInt64(clamping: count)
+            }
+        }
     }
 }
 
 /// The names and the help text of a `Metric`, whatever its source is.
 package struct MetricDeclaration: Sendable {
     package enum Kind: Sendable {
-        case counter, gauge
+        case counter, gauge, histogram
     }
 
     /// How Prometheus sees a metric.
@@ -156,7 +184,7 @@ package struct MetricDeclaration: Sendable {
         package let help: String
         /// The names of the labels.
         package fileprivate(set) var labels: [String] = []
-        /// The label without `memberlist.`, if the numbers reach Prometheus through swift-metrics.
+        /// The label without `memberlist.`, if the library reports it to swift-metrics.
         package fileprivate(set) var swiftMetricsLabel: String?
     }
 
@@ -174,7 +202,7 @@ package struct MetricDeclaration: Sendable {
 
     package let kind: Kind
     /// `nil` if only `GET /self` shows the metric.
-    package let family: Family?
+    package fileprivate(set) var family: Family?
     let names: Names
 }
 

@@ -8,6 +8,8 @@ package struct Readings: Sendable {
     /// By their names in `GET /self`, as are the gauges.
     package var counters: [String: UInt64] = [:]
     package var gauges: [String: UInt64] = [:]
+    /// By the names of their families.
+    package var histograms: [String: HistogramCounts] = [:]
 
     /// Declares metrics without numbers, for a part that is missing or does not answer.
     package init(declaring declarations: [MetricDeclaration] = []) {
@@ -18,14 +20,7 @@ package struct Readings: Sendable {
     package init<Source>(_ metrics: [Metric<Source>], of source: Source?) {
         self.init(declaring: metrics.map(\.declaration))
         guard let source else { return }
-        for metric in metrics {
-            for (name, value) in metric.read(source) {
-                switch metric.declaration.kind {
-                case .counter: counters[name] = value
-                case .gauge: gauges[name] = value
-                }
-            }
-        }
+        for metric in metrics { metric.read(source, &self) }
     }
 
     package static func + (first: Self, second: Self) -> Self {
@@ -33,10 +28,11 @@ package struct Readings: Sendable {
         sum.declarations += second.declarations
         sum.counters.merge(second.counters) { $1 }
         sum.gauges.merge(second.gauges) { $1 }
+        sum.histograms.merge(second.histograms) { $1 }
         return sum
     }
 
-    /// The known numbers of one metric, each with the values of its labels.
+    /// The known numbers of a counter or gauge, each with the values of its labels.
     package func samples(of metric: MetricDeclaration) -> [(labels: [String], value: UInt64)] {
         let values = metric.kind == .counter ? counters : gauges
         switch metric.names {

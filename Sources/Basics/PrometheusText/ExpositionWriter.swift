@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Counting
+
 /// Writes Prometheus's text format, version 0.0.4.
 ///
 /// Each family of series has a `# HELP` line, a `# TYPE` line, and a line for each value.
@@ -91,7 +93,7 @@ package struct LabelText: Hashable, Sendable {
 
     package init(_ labels: [(String, String)]) {
         var values: [String: String] = [:]
-        for (name, value) in labels { values[MetricName.label(name)] = Self.cut(value) }
+        for (name, value) in labels { values[name] = Self.cut(value) }
         text = values.sorted { $0.key < $1.key }
             .map { "\($0)=\"\(ExpositionWriter.escaped($1, quotes: true))\"" }
             .joined(separator: ",")
@@ -113,61 +115,15 @@ package struct MetricDescription: Equatable, Sendable {
     package let name: String
     package let kind: MetricKind
     package let help: String
-    /// The bounds of a histogram; other kinds ignore them.
-    package let bounds: BucketBounds
 
-    package init(
-        _ name: String,
-        _ kind: MetricKind,
-        _ help: String,
-        bounds: BucketBounds = .seconds
-    ) {
+    package init(_ name: String, _ kind: MetricKind, _ help: String) {
         self.name = name
         self.kind = kind
         self.help = help
-        self.bounds = bounds
     }
 }
 
 /// The type of a family, as a `# TYPE` line names it.
 package enum MetricKind: String, Sendable {
     case counter, gauge, histogram
-}
-
-/// Converts other names to valid names of Prometheus.
-enum MetricName {
-    /// Converts `memberlist.pushPullNode` to `memberlist_push_pull_node`, and appends `unit`.
-    static func metric(_ label: String, unit: String = "") -> String {
-        let name = snakeCase(label)
-        return name.hasSuffix(unit) ? name : name + unit
-    }
-
-    /// Converts the name of a label, and avoids the names that Prometheus reserves.
-    static func label(_ name: String) -> String {
-        var label = snakeCase(name)
-        while label.hasPrefix("__") { label.removeFirst() }
-        return label == "le" || label == "quantile" ? label + "_" : label
-    }
-
-    /// Makes a name of ASCII letters, digits and underscores that does not begin with a digit.
-    private static func snakeCase(_ text: String) -> String {
-        var name: [UInt8] = []
-        var isAfterSmall = false
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "A")...UInt8(ascii: "Z"):
-                if isAfterSmall { name.append(UInt8(ascii: "_")) }
-                name.append(byte | 0x20)
-                isAfterSmall = false
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"):
-                name.append(byte)
-                isAfterSmall = true
-            default:
-                name.append(UInt8(ascii: "_"))
-                isAfterSmall = false
-            }
-        }
-        let startsBadly = name.first.map { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
-        return (startsBadly ?? true ? "_" : "") + String(decoding: name, as: UTF8.self)
-    }
 }

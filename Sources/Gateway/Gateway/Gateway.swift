@@ -10,7 +10,7 @@ import HTTP1
 import HTTPServer
 import Logging
 import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import ServiceRouting
 package import TLS

@@ -6,14 +6,13 @@ package import GatewayMessages
 package import GatewayTraffic
 package import Journal
 package import Memberlist
-package import PrometheusText
 
 /// The parts of a gateway that its program makes, because they come from settings or the journal.
 package struct GatewayParts: Sendable {
     package let feed: Feed
     package var history = MemberHistory()
     package var calls = CallBroker()
-    /// `nil` for a node that relays no requests to an application.
+    /// `nil` for a node that proxies no requests to an application.
     package var proxy: ProxyBackend?
     /// `nil` without a journal.
     package var instances: InstanceStore?
@@ -23,8 +22,6 @@ package struct GatewayParts: Sendable {
     package var hasServiceRules: Bool = false
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
-    /// Give it to `NodeSettings.metricsFactory` too.
-    package var metrics = MetricsRegistry.forNode()
     package var accessLog = AccessLog()
     package var hooks = GatewayHooks()
     /// See `NodeDelegate.formerMembers`.

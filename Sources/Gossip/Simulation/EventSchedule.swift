@@ -6,6 +6,7 @@ import Membership
 
 /// Future events, the earliest first; events at the same time in order of insertion.
 ///
+/// Every virtual network with delays has one.
 /// The heap holds only the indices of the events, so that the events do not move.
 package struct EventSchedule<Event> {
     private var entries = Heap<Entry>()
@@ -16,6 +17,9 @@ package struct EventSchedule<Event> {
     package init() {}
 
     var count: Int { entries.count }
+
+    /// The time of the earliest event.
+    package var nextTime: Instant? { entries.min?.at }
 
     package mutating func push(_ event: Event, at: Instant) {
         insertions += 1

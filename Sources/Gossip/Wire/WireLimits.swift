@@ -7,7 +7,7 @@ package enum WireLimits {
     /// Bytes of label before a packet or stream; its length field is one byte (protocol §5.1).
     package static let labelBytes = 255
 
-    /// Containers inside containers in one msgpack object (protocol §3: "16 is ample").
+    /// Containers inside containers in one msgpack object (protocol §3).
     package static let objectDepth = 16
     /// Compress and compound messages inside each other in one packet (protocol §5.4).
     package static let packetDepth = 8
@@ -45,7 +45,7 @@ package enum WireLimits {
     package static let userMessageBytes = 20 << 20
     /// Bytes of one frame without its layers (protocol §6.1).
     package static let streamFrameBytes = 40 << 20
-    /// Bytes of one compress object read from a stream (protocol §6.1: "20 MiB + some").
+    /// Bytes of one compress object read from a stream (protocol §6.1).
     package static let streamCompressedBytes = (20 << 20) + (64 << 10)
     /// Bytes of one encryption envelope on a stream (protocol §6.1).
     package static let streamEnvelopeBytes = 20 << 20

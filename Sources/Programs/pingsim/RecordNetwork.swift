@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import HeapModule
 import ServiceRouting
 import Simulation
 
@@ -15,18 +14,6 @@ struct RecordNetwork {
         case request(call: UInt64)
         case reply(RecordReply, call: UInt64)
         case wake
-    }
-
-    private struct Event: Comparable {
-        let at: Instant
-        let number: Int
-        let node: Int
-        let step: Step
-
-        static func < (one: Self, other: Self) -> Bool {
-            (one.at, one.number) < (other.at, other.number)
-        }
-        static func == (one: Self, other: Self) -> Bool { one.number == other.number }
     }
 
     /// The nodes of a release without records.
@@ -45,8 +32,7 @@ struct RecordNetwork {
     private var nodes: [RecordExchange]
     private var open: [UInt64: (node: Int, fetch: RecordExchange.Fetch)] = [:]
     private var wakes: [Int: Instant] = [:]
-    private var events = Heap<Event>()
-    private var scheduled: Int = 0
+    private var events = EventSchedule<(node: Int, step: Step)>()
     private var random: SplitMix64
 
     /// Makes a node for each record; all nodes have all records.
@@ -73,7 +59,9 @@ struct RecordNetwork {
 
     mutating func publish(_ record: ServiceRecord, at owner: Int) {
         nodes[owner].publish(record)
-        (records[owner], arrivals[owner], callers[owner]) = (record, [owner: now], [])
+        records[owner] = record
+        arrivals[owner] = [owner: now]
+        callers[owner] = []
     }
 
     /// Has a node hear the owner's latest tag.
@@ -95,8 +83,8 @@ struct RecordNetwork {
     }
 
     mutating func run(to end: Instant) {
-        while let event = events.min, event.at <= end {
-            now = events.removeMin().at
+        while let (time, event) = events.pop(by: end) {
+            now = time
             handle(event.step, at: event.node)
             for output in nodes[event.node].advance(to: now) { carryOut(output, of: event.node) }
             if let due = nodes[event.node].nextDeadline, wakes[event.node] != due {
@@ -151,7 +139,6 @@ struct RecordNetwork {
     }
 
     private mutating func schedule(_ step: Step, for node: Int, at time: Instant) {
-        scheduled += 1
-        events.insert(Event(at: time, number: scheduled, node: node, step: step))
+        events.push((node, step), at: time)
     }
 }

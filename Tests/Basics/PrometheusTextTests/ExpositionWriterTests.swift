@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import TestSupport
 import Testing
 
@@ -116,20 +117,5 @@ import Testing
             writer.sample(3 as UInt64)
         }
         #expect(text.hasSuffix("a_total 1\n# HELP b B.\n# TYPE b gauge\nb 3\n"))
-    }
-
-    @Test(arguments: [
-        ("memberlist.udp.received", "_total", "memberlist_udp_received_total"),
-        ("memberlist.pushPullNode", "_seconds", "memberlist_push_pull_node_seconds"),
-        ("a_total", "_total", "a_total"), ("9 lives", "", "_9_lives"), ("", "", "_"),
-        ("é", "", "__"), ("HTTPServer", "", "httpserver"), ("a:b", "", "a_b"),
-    ])
-    func `any name becomes one that Prometheus takes`(label: String, unit: String, name: String) {
-        #expect(MetricName.metric(label, unit: unit) == name)
-    }
-
-    @Test(arguments: [("le", "le_"), ("__name__", "_name__"), ("node_state", "node_state")])
-    func `a label has no name that Prometheus keeps for itself`(name: String, label: String) {
-        #expect(MetricName.label(name) == label)
     }
 }

@@ -3,7 +3,7 @@
 import Foundation
 import GatewayAPI
 import JSONText
-import Messaging
+import MessageBuffers
 import Synchronization
 import TestNodes
 import TestSupport

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Messaging
+import MessageBuffers
 import Reactor
 import Synchronization
 

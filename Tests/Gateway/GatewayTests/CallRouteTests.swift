@@ -7,7 +7,7 @@ import Testing
 
 @testable import GatewayMessages
 @testable import Memberlist
-@testable import Messaging
+@testable import MessageBuffers
 
 /// Calls over real sockets, and over a node that leads each call back to its own desk.
 @Suite(.scoped) struct CallRouteTests {

@@ -3,6 +3,7 @@
 import GatewayAPI
 import HTTPServer
 import JSONText
+import MessageBuffers
 import Messaging
 import Synchronization
 import TestSupport

@@ -6,6 +6,7 @@ import HTTP1
 import HTTPServer
 import JobQueue
 import Journal
+import MessageBuffers
 import Messaging
 import Serf
 import ServiceRouting

@@ -3,6 +3,7 @@
 import GatewayAPI
 import Glibc
 import HTTPServer
+import MessageBuffers
 import Messaging
 import Synchronization
 import TestSupport

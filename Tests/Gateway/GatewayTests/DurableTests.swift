@@ -5,7 +5,7 @@ import Foundation
 import GatewayAPI
 import Glibc
 import Memberlist
-import Messaging
+import MessageBuffers
 import OutboxProtocol
 import TestNodes
 import TestSupport

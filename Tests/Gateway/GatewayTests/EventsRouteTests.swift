@@ -3,7 +3,7 @@
 import Foundation
 import GatewayAPI
 import Glibc
-import Messaging
+import MessageBuffers
 import Synchronization
 import TestSupport
 import Testing

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import MessageBuffers
 import Messaging
 import Synchronization
 import TestSupport

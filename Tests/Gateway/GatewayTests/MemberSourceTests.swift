@@ -47,20 +47,15 @@ import Testing
     }
 
     @Test func `it serves the members and their changes, and no route that acts`() async throws {
-        var settings = GatewaySettings(version: "1")
-        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-        let (source, parts) = (Source(), GatewayParts(feed: Feed()))
-        let services = GatewayCore(settings, source: source, parts, logger: .silent)
-        let gateway = try Gateway.start(services)
-        TestScope.atEnd { await gateway.shutdown(grace: .zero) }
-        let served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+        let source = Source()
+        let served = try ServedNode.reading(source)
         let before: MembersBody = try served.ask("GET /members").decoded()
         #expect(before.members.map(\.name) == ["db"])
 
         let waiting = try served.open("GET /members?after=\(before.version)&wait=5m")
         source.members.update { $0.append(Member("web")) }
-        services.receive(.changed(.joined(Member("web")), isSelf: false))
-        services.didPublish()
+        served.core.receive(.changed(.joined(Member("web")), isSelf: false))
+        served.core.didPublish()
         let after: MembersBody = try waiting.lastResponse().decoded()
         #expect(after.members.map(\.name) == ["db", "web"])
         #expect(try served.ask("GET /history").body.contains("web"))

@@ -6,7 +6,7 @@ import Testing
 @testable import GatewayAPI
 @testable import GatewayMessages
 @testable import Memberlist
-@testable import Messaging
+@testable import MessageBuffers
 
 /// `GET /messages` over a real socket.
 @Suite(.scoped) struct MessagesRouteTests {

@@ -23,8 +23,9 @@ import Wire
 @Suite(.scoped) struct ObserverTests {
     private struct Watcher {
         let observer: ClusterObserver
-        let core: GatewayCore
         let served: ServedNode
+
+        var core: GatewayCore { served.core }
 
         init(_ address: String, history: MemberHistory = MemberHistory()) throws {
             let given = try #require(GivenAddress(address, defaultPort: 1))
@@ -32,14 +33,7 @@ import Wire
             looks.look.label = TestLabel.bytes
             looks.look.timeout = .waitLimit
             observer = try ClusterObserver(looks, logger: .silent)
-            var settings = GatewaySettings(version: "1")
-            settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
-            var parts = GatewayParts(feed: Feed())
-            parts.history = history
-            core = GatewayCore(settings, source: observer, parts, logger: .silent)
-            let gateway = try Gateway.start(core)
-            TestScope.atEnd { await gateway.shutdown(grace: .zero) }
-            served = ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+            served = try ServedNode.reading(observer, history: history)
         }
 
         /// Looks once, and returns the list.

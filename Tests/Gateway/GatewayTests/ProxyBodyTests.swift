@@ -5,6 +5,7 @@ import Foundation
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import MessageBuffers
 import Messaging
 import Synchronization
 import TLS

@@ -29,11 +29,9 @@ import Testing
             change(&gateway)
         } _: { proxied in
             let api = proxied.served
-            let address = try #require(api.gateway.proxyAddress)
-            try await body(
-                api,
-                ServedNode(node: api.node, address: address, gateway: api.gateway, feed: api.feed)
-            )
+            var applications = api
+            applications.address = try #require(api.gateway.proxyAddress)
+            try await body(api, applications)
         }
     }
 

@@ -6,6 +6,7 @@ import HTTP1
 import HTTPClient
 import HTTPServer
 import Logging
+import MessageBuffers
 import Messaging
 import Synchronization
 import TestNodes

@@ -4,7 +4,7 @@ import Foundation
 import GatewayAPI
 import HTTP1
 import HTTPServer
-import Messaging
+import MessageBuffers
 import Synchronization
 import TestSupport
 import Testing

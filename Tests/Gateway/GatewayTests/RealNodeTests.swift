@@ -55,7 +55,7 @@ import Testing
         let pair = Pair(
             first: first,
             second: second,
-            served: ServedNode(node: ScriptedNode(), address: gateway.address, gateway: gateway)
+            served: station.served
         )
         var failure: (any Error)?
         do {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import Messaging
+import MessageBuffers
 import TestSupport
 import Testing
 

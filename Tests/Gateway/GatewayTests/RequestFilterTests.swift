@@ -4,6 +4,7 @@ import Determinism
 import HTTP1
 import HTTPClient
 import MemberAddresses
+import MessageBuffers
 import Messaging
 import Reactor
 import Synchronization

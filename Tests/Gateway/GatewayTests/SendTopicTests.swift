@@ -2,7 +2,7 @@
 
 import Foundation
 import GatewayAPI
-import Messaging
+import MessageBuffers
 import TestSupport
 import Testing
 

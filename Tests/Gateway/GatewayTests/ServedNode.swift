@@ -13,9 +13,21 @@ import TestSupport
 /// A gateway on a real socket, before a node that answers as the test says.
 struct ServedNode {
     let node: ScriptedNode
-    let address: String
+    var address: String
     let gateway: Gateway
-    var feed = Feed()
+    let core: GatewayCore
+
+    var feed: Feed { core.feed }
+
+    /// Serves `core` until the test ends; every gateway of these tests starts here.
+    init(_ core: GatewayCore, node: ScriptedNode = ScriptedNode()) throws {
+        let gateway = try Gateway.start(core)
+        TestScope.atEnd { await gateway.shutdown(grace: .zero) }
+        self.node = node
+        address = gateway.address
+        self.gateway = gateway
+        self.core = core
+    }
 
     /// Serves for the length of `body`.
     static func run(
@@ -30,26 +42,27 @@ struct ServedNode {
         var settings = GatewaySettings(version: "9.8.7")
         settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         change(&settings)
-        let feed = Feed(limits: limits, first: 1)
-        var parts = GatewayParts(feed: feed)
-        (parts.history, parts.calls, parts.hooks) = (history, calls, hooks)
+        var parts = GatewayParts(feed: Feed(limits: limits, first: 1))
+        parts.history = history
+        parts.calls = calls
+        parts.hooks = hooks
         parts.timeouts = node.timeouts
         let core = GatewayCore(settings, source: node, parts, logger: .silent)
         node.script.withLock { $0.delegate = core }
-        let gateway = try Gateway.start(core)
-        do {
-            let served = ServedNode(
-                node: node,
-                address: gateway.address,
-                gateway: gateway,
-                feed: feed
-            )
-            try await body(served)
-        } catch {
-            await gateway.shutdown(grace: .zero)
-            throw error
-        }
-        await gateway.shutdown(grace: .zero)
+        let served = try ServedNode(core, node: node)
+        try await body(served)
+        await served.gateway.shutdown(grace: .zero)
+    }
+
+    /// Serves the members of a source that is no node.
+    static func reading(_ source: some MemberSource, history: MemberHistory = MemberHistory())
+        throws -> ServedNode
+    {
+        var settings = GatewaySettings(version: "1")
+        settings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
+        var parts = GatewayParts(feed: Feed())
+        parts.history = history
+        return try ServedNode(GatewayCore(settings, source: source, parts, logger: .silent))
     }
 
     /// Sends a request and does not wait for its answer.

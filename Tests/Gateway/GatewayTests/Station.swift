@@ -21,8 +21,9 @@ import Testing
 /// A node with its gateway, and perhaps an application; both end with the test.
 struct Station {
     let node: Node
-    let gateway: Gateway
     let served: ServedNode
+
+    var gateway: Gateway { served.gateway }
 
     static func start(
         _ name: String,
@@ -72,22 +73,13 @@ struct Station {
         _ parts: GatewayParts
     ) async throws -> Station {
         var (settings, gatewaySettings) = (settings, gatewaySettings)
-        settings.metricsFactory = parts.metrics
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
         let (node, core) = try await Node.start(settings, logger: .silent) {
             [gatewaySettings] in
             GatewayCore(gatewaySettings, source: $0, parts, logger: .silent)
         }
         TestScope.atEnd { await node.shutdown() }
-        let gateway = try Gateway.start(core)
-        TestScope.atEnd { await gateway.shutdown(grace: .zero) }
-        let served = ServedNode(
-            node: ScriptedNode(),
-            address: gateway.address,
-            gateway: gateway,
-            feed: parts.feed
-        )
-        return Station(node: node, gateway: gateway, served: served)
+        return Station(node: node, served: try ServedNode(core))
     }
 
     func stop() async {

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Memberlist
+import MessageBuffers
 import Messaging
 import ServiceRouting
 import TestSupport

@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import MessageBuffers
 import Messaging
 import Serf
 import Synchronization

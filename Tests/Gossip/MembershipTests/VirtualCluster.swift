@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Simulation
 import Testing
 import Wire
 
@@ -25,12 +26,6 @@ struct VirtualCluster {
         case streamAnswer(StreamID, to: Int, PushPull?, Ack?)
     }
 
-    private struct Appointment {
-        let at: Instant
-        let number: Int
-        let event: Event
-    }
-
     private(set) var nodes: [Node] = []
     private(set) var now = Instant.origin
     /// When each node has work; `nil` for those that are crashed or suspended.
@@ -41,9 +36,7 @@ struct VirtualCluster {
     var cutOff: Range<Int> = 0..<0
     private let settings: MembershipSettings
     private var random: SplitMix64
-    /// Latest first, so that the next is the last.
-    private var agenda: [Appointment] = []
-    private var appointments = 0
+    private var agenda = EventSchedule<Event>()
     private var calls = 0
     /// Everything that happened, for comparing two runs.
     private(set) var digest: UInt64 = 0
@@ -123,10 +116,7 @@ struct VirtualCluster {
         let end = now + duration
         while let next = nextInstant(), next <= end {
             now = next
-            while let appointment = agenda.last, appointment.at <= now {
-                agenda.removeLast()
-                deliver(appointment.event)
-            }
+            while let (_, event) = agenda.pop(by: now) { deliver(event) }
             for number in deadlines.indices {
                 guard let due = deadlines[number], due <= now else { continue }
                 act(number) { participant, now in participant.advance(to: now) }
@@ -160,22 +150,14 @@ struct VirtualCluster {
     }
 
     private func nextInstant() -> Instant? {
-        var next = agenda.last?.at ?? .distantFuture
+        var next = agenda.nextTime ?? .distantFuture
         for case let deadline? in deadlines where deadline < next { next = deadline }
         return next == .distantFuture ? nil : max(next, now)
     }
 
     private mutating func schedule(_ event: Event) {
         let delay = Duration.microseconds(200 + random.index(below: 4_000))
-        appointments += 1
-        let appointment = Appointment(at: now + delay, number: appointments, event: event)
-        var low = 0
-        var high = agenda.count
-        while low < high {
-            let middle = (low + high) / 2
-            if agenda[middle].at > appointment.at { low = middle + 1 } else { high = middle }
-        }
-        agenda.insert(appointment, at: low)
+        agenda.push(event, at: now + delay)
     }
 
     private mutating func carryOut(_ output: Output, of number: Int) {

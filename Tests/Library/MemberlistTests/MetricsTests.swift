@@ -85,7 +85,8 @@ import Testing
         #expect(metrics["memberlist.health.score"].first == 0)
         #expect(metrics["memberlist.node.instances{node_state=alive}"].last == 2)
         // A state frame has the members' names at least, and here not much more.
-        let sizes = metrics["memberlist.size.local"] + metrics["memberlist.size.remote"]
+        let sizes =
+            metrics["memberlist.size.local"].drop { $0 == 0 } + metrics["memberlist.size.remote"]
         #expect(sizes.count >= 4)
         #expect(sizes.allSatisfy { $0 > 60 && $0 < 400 })
     }
@@ -131,7 +132,7 @@ extension Node {
     fileprivate func publishesMetrics() async {
         await withCheckedContinuation { continuation in
             post { node in
-                node.metrics.publish(node)
+                node.swiftMetrics?.publish(node)
                 continuation.resume()
             }
         }

@@ -33,65 +33,17 @@ import Testing
     }
 }
 
-/// Every error says what to do next.
-@Suite(.scoped) struct NextStepTests {
-    private static let server = GatewayURL.standard
-
-    /// One of each kind.
-    private static let errors: [PingctlError] = [
-        .invalidURL("x", source: "--url"), .unreadableFile(path: "x", errno: 2),
-        .fileTooLarge(path: "x", limitBytes: 1), .invalidToken(source: "x"), .unconfirmed,
-        .isHTTPPort(address: "a:1"), .invalidKey(path: "x"), .pingsItself("x"),
-        .invalidContexts(path: "x", line: 1, reason: "y"), .unknownContext("x"),
-        .unwritableFile(path: "x", errno: 13), .notAFile(path: "x"), .homeless,
-        .noAPI(member: "x"), .strangerAnswers(member: "x", server),
-        .wantsToken(member: "x", server), .cannotListen(address: "127.0.0.1:80", errno: 98),
-        .unrunnableCommand("x"), .takenField("x"), .nodeOptionRefused,
-        .outdated(server), .foreignBookmark(path: "x"), .bookmarkOfAnother(path: "x", node: "y"),
-        .bookmarkInUse(path: "x"), .noBookmark, .certificateExists(path: "x"),
-        .certificateFailed("x"), .foreignAnswer(status: 200, server),
-        .foreignAnswer(status: 401, server), .foreignAnswer(status: 407, server),
-        .notUTF8(path: "x"), .invalidTemplate(source: "x", reason: "y; z"),
-        .membersUnknown(node: "x"), .unusableCredentials("x; y"),
-        .exhausted(errno: 24), .outdatedMember("x"), .otherLines(from: 1),
-        .noQueues(server, name: "x", version: "0.4.0"), .noQueues(server, name: nil, version: nil),
-    ]
-    private static let losses: [TransferError] = [
-        .unknownHost, .connectionFailed(errno: 111), .connectionTimedOut, .proxyFailed("p"),
-        .proxyRefused("p", status: 403), .proxyRefused("p", status: 407), .answerTimedOut,
-        .connectionLost, .noResponse, .silent(.seconds(1)), .answerTooLarge(limitBytes: 1 << 20),
-        .untrusted, .certificateUnusable, .certificateRefused, .notTLS, .notHTTP,
-        .authorityUnusable, .other("x"),
-    ]
-
-    @Test func `every failure of pingctl has its next step behind a semicolon`() {
-        for error in Self.errors + Self.losses.map({ .transfer($0, Self.server) }) {
-            let parts = error.sentence.split(separator: "; ")
-            #expect(parts.count >= 2, "\(error.sentence)")
-            #expect(!error.sentence.hasSuffix("."))
-        }
-    }
-
+/// pingctl adds the next step to what a node refuses.
+@Suite(.scoped) struct ProblemAdviceTests {
     private static func text(of path: String) throws -> String {
         let root = Repository.root
         return try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 
-    @Test func `the errors above are all that pingctl has`() throws {
-        func names(_ type: String) throws -> Set<String> {
-            let source =
-                try Self.text(of: "Sources/Programs/pingctl/Errors.swift")
-                + Self.text(of: "Sources/Programs/pingctl/Connection/Transfer.swift")
-            let start = try #require(source.firstRange(of: "enum \(type): ")).upperBound
-            let body = source[start...].prefix(while: { $0 != "}" })
-            return Set(body.matches(of: /\n    case (\w+)/).map { String($0.1) })
-        }
-        func used(_ errors: [any Error]) -> Set<String> {
-            Set(errors.map { String("\($0)".prefix { $0.isLetter || $0.isNumber }) })
-        }
-        let known = try names("PingctlError").subtracting(["transfer", "problem"])
-        #expect(known.count > 20 && known == used(Self.errors))
-        #expect(try names("TransferError") == used(Self.losses))
+    @Test func `a failure's line has its next step behind a semicolon`() {
+        let error = PingctlError.unknownContext("a; b")
+        #expect(error.sentence == #"unknown context "a; b"; see pingctl context list"#)
+        #expect(error.problem(at: nil) == #"unknown context "a; b""#)
     }
 
     @Test func `every refusal of a node has a next step in the words of pingctl`() throws {

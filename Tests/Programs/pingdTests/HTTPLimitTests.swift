@@ -69,7 +69,8 @@ import Testing
         #expect(
             try Settings.refusal(environment: [variable: "10"])
                 == .configuration(
-                    "\(variable): \"10\" is not a duration; write one like 500ms, 3s, 2m or 1h"
+                    quoting:
+                        "\(variable): \"10\" is not a duration; write one like 500ms, 3s, 2m or 1h"
                 )
         )
     }
@@ -82,7 +83,7 @@ import Testing
         )
         #expect(
             try Settings.refusal(file: "\(name): \(value)\n")
-                == .configuration("FILE:1: " + sentence)
+                == .configuration(quoting: "FILE:1: " + sentence)
         )
     }
 }

@@ -41,12 +41,13 @@ import Testing
     @Test(arguments: [
         (
             ["--delegate-protocol-min", "1"],
-            "--delegate-protocol-min: the delegate version 0 must be between 1 (min) and 0 (max)"
+            "--delegate-protocol-min: the delegate version 0 is out of range; use 1 (min) to "
+                + "0 (max)"
         ),
         (
             ["--serf", "--delegate-protocol-version", "6"],
-            "--delegate-protocol-version: the delegate version 6 must be between 2 (min) and 5 "
-                + "(max)"
+            "--delegate-protocol-version: the delegate version 6 is out of range; use 2 (min) to "
+                + "5 (max)"
         ),
         (
             ["--delegate-protocol-max", "256"],

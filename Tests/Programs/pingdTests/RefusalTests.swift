@@ -114,7 +114,10 @@ import Testing
             ["PINGD_PING": "3x"],
             "PINGD_PING: \"3x\" is not a duration; write one like 500ms, 3s, 2m or 1h"
         ),
-        (["PINGD_NO_PONG": "maybe"], "PINGD_NO_PONG: \"maybe\" must be true or false"),
+        (
+            ["PINGD_NO_PONG": "maybe"],
+            "PINGD_NO_PONG: \"maybe\" is not a switch; write true or false"
+        ),
         (["JOIN_ADDR": "a:b"], "JOIN_ADDR: \"b\" is not a port; use 0 to 65535"),
         (["PINGD_JOIN": "a,"], "PINGD_JOIN: is empty; give a value or leave it out"),
         (["PINGD_META": "a"], "PINGD_META: \"a\" is not a tag; write KEY=VALUE"),
@@ -124,11 +127,12 @@ import Testing
         ),
         (
             ["PINGD_CONFIG": "/nonexistent.yaml"],
-            "cannot read /nonexistent.yaml: no such file or directory (--config)"
+            "cannot read /nonexistent.yaml: no such file or directory; check the path (--config)"
         ),
         (
             ["PINGD_HTTP_TOKEN_FILE": "/nonexistent"],
-            "PINGD_HTTP_TOKEN_FILE: cannot read /nonexistent: no such file or directory"
+            "PINGD_HTTP_TOKEN_FILE: cannot read /nonexistent: no such file or directory; "
+                + "check the path"
         ),
     ])
     func `a wrong variable is one sentence and exit code 78`(
@@ -151,7 +155,7 @@ import Testing
             "FILE:3: ping: \"3x\" is not a duration; write one like 500ms, 3s, 2m or 1h"
         ),
         ("name: a\njoin:\n  - b:x\n", "FILE:2: join: \"x\" is not a port; use 0 to 65535"),
-        ("no-pong: 3", "FILE:1: no-pong: \"3\" must be true or false"),
+        ("no-pong: 3", "FILE:1: no-pong: \"3\" is not a switch; write true or false"),
         (
             "http-threads: 1.5",
             "FILE:1: http-threads: \"1.5\" is not valid; use a number from 1 to 64"
@@ -161,8 +165,8 @@ import Testing
         ("join: {a: b}", "FILE:1: join must be one value or a list of values"),
         ("join: [[a]]", "FILE:1: join must be one value or a list of values"),
         ("meta: {a: [b]}", "FILE:1: meta must be keys with a value each"),
-        ("- a", "FILE:1: expected lines like \"name: node1\""),
-        ("just words", "FILE:1: expected lines like \"name: node1\""),
+        ("- a", "FILE:1: the file has no settings; write lines like \"name: node1\""),
+        ("just words", "FILE:1: the file has no settings; write lines like \"name: node1\""),
         (
             "name: a\n  bad: b",
             "FILE:2: not valid YAML: mapping values are not allowed in this context"
@@ -217,7 +221,7 @@ import Testing
         )
         #expect(
             try Settings.refusal(["--config", "/tmp"])?.sentence
-                == "cannot read /tmp: is a directory (--config)"
+                == "cannot read /tmp: is a directory; name another file (--config)"
         )
     }
 

@@ -133,7 +133,7 @@ import Testing
             ("\thttp-threads: 1\n", "\(file):1: not valid YAML"),
             ("log-level: debug\nhtp-allow: read\n", "\(file):2: unknown key"),
             ("log-level: debug\n\nhttp-allow: reed\n", "\(file):3: http-allow"),
-            ("- a\n", "\(file):1: expected lines"),
+            ("- a\n", "\(file):1: the file has no settings"),
             ("log-level: debug\nname: [a, b]\n", "\(file):2: name must be one value"),
             ("log-level: debug\nhttp-token-file: /nonexistent\n", "\(file):2: http-token-file"),
             ("log-level: debug\nhttp-token-file: /tmp\n", "is a directory"),

@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayRequests
+import Terminal
 import TestSupport
 import Testing
 
@@ -215,7 +216,7 @@ import Testing
     @Test func `a write that fails at its last step leaves nothing behind`() throws {
         // A file cannot take a directory's name: everything before the renaming succeeds.
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
-        #expect(throws: SettingError.unwritableFile(path: path, errno: EISDIR)) {
+        #expect(throws: SettingError(.unwritable(path, errno: EISDIR), ofTarget: true)) {
             try KeyringFile.write(keys, path: path)
         }
         #expect(try names == ["ring"])
@@ -223,7 +224,7 @@ import Testing
 
     @Test func `a directory that is not there is told`() {
         let lost = directory + "/none/ring"
-        #expect(throws: SettingError.unwritableFile(path: lost, errno: ENOENT)) {
+        #expect(throws: SettingError(.unwritable(lost, errno: ENOENT), ofTarget: true)) {
             try KeyringFile.write(keys, path: lost)
         }
     }
@@ -243,7 +244,10 @@ import Testing
             """
         let outcome = try TestProgram(path: "/bin/sh").run(["-c", command])
         #expect(outcome.status == 78)
-        #expect(outcome.errors == "pingd: cannot write \(path): file too large (--keyring)\n")
+        #expect(
+            outcome.errors == "pingd: cannot write \(path): file too large; make room on the disk "
+                + "(--keyring)\n"
+        )
         #expect(try names == ["settings"])
     }
 

@@ -156,8 +156,8 @@ import Testing
         #expect(outcome.status == 78)
         #expect(
             outcome.errors
-                == "pingd: --http: systemd must pass one socket called \"web\" "
-                + "(FileDescriptorName=); it passed none\n"
+                == "pingd: --http: systemd passed no socket; make it pass one socket called "
+                + "\"web\" (FileDescriptorName=)\n"
         )
     }
 
@@ -177,10 +177,8 @@ import Testing
             process: 7
         )
         #expect(twins.standard == nil)
-        let sentence =
-            "systemd must pass one socket called \"http\" (FileDescriptorName=); "
-            + "it passed http, http"
-        #expect(throws: SettingError(sentence, ofTarget: true)) {
+        let step = "make it pass one socket called \"http\" (FileDescriptorName=)"
+        #expect(throws: SettingError("systemd passed http, http", nextStep: step, ofTarget: true)) {
             try twins.socket(named: "http")
         }
     }

@@ -43,7 +43,7 @@ import Testing
     /// The groups and targets that touch the system; a new target of another group is pure.
     private static let impureGroups: Set = ["System", "Library", "Programs"]
     private static let impureTargets: Set<String> = Set(layers).union([
-        "PrometheusText", "TLS", "HTTPServer", "HTTPClient", "WireSecurity", "MemberAddresses",
+        "TLS", "HTTPServer", "HTTPClient", "WireSecurity", "MemberAddresses",
         "Inspection", "Journal",
     ])
 

@@ -9,7 +9,7 @@ import GatewayTraffic
 import HTTPServer
 import Logging
 import Memberlist
-import Messaging
+import MessageBuffers
 import Serf
 
 /// The parts of a gateway that need a node: messages, calls, keys, the proxy and the diagnosis.
@@ -179,7 +179,6 @@ final class NodeFeatures: Sendable {
             access: access,
             server: server,
             counts: counts,
-            registry: parts.metrics,
             version: settings.version,
             monitor: monitor,
             queues: queues.watch,

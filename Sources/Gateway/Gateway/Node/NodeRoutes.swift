@@ -12,7 +12,7 @@ import HTTPServer
 import JSONText
 import Journal
 import Memberlist
-import Messaging
+import MessageBuffers
 
 /// `GET /self`: this node, its counters and its queues; other members call the method `self`.
 struct SelfRoute: Sendable {
@@ -128,7 +128,7 @@ struct HealthRoute: Sendable {
         }
         if access == nil, !readiness.isReady { return "No member of the observed cluster answers." }
         if readiness.isReady { return "The node is still looking for members of its cluster." }
-        return "The node has not reached another member of the cluster yet."
+        return ReleasedWords.notJoined
     }
 
     private static func response(unless reason: String?) -> Response {

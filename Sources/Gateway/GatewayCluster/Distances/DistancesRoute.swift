@@ -6,7 +6,7 @@ import GatewayRequests
 import HTTP1
 package import HTTPServer
 import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import Serf
 import Wire

@@ -4,7 +4,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 package import Memberlist
-import Messaging
+import MessageBuffers
 package import Serf
 
 /// Lets other members list and change this node's keyring: by Serf's queries

@@ -6,7 +6,7 @@ import GatewayRequests
 import HTTP1
 import JSONText
 import Memberlist
-import Messaging
+import MessageBuffers
 import Serf
 
 /// What a member has made of an order about its keyring.

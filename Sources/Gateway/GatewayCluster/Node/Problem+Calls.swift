@@ -5,6 +5,7 @@ package import GatewayRequests
 package import HTTP1
 import HTTPServer
 package import Memberlist
+package import MessageBuffers
 package import Messaging
 
 /// Calls of a member's method (`POST /rpc/{member}/{method}`).

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 package import GatewayRequests
 import HTTP1
 package import HTTPServer
 package import Memberlist
-import Messaging
+import MessageBuffers
 import PrometheusText
 import Synchronization
 import TextForms
@@ -41,7 +42,7 @@ package final class NodesRoute: Sendable {
             let known = Self.paths.joined(separator: ", ")
             throw .invalidRequest(
                 field: "path",
-                reason: "Only these paths of another node can be read: \(known)."
+                reason: ReleasedWords.unknownRemotePath + " of another node can be read: \(known)."
             )
         }
         let name = request.parameters["name"] ?? ""

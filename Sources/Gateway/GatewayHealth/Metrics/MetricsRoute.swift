@@ -8,7 +8,7 @@ package import GatewayTraffic
 import HTTP1
 package import HTTPServer
 import Memberlist
-package import PrometheusText
+import PrometheusText
 import Synchronization
 import TLS
 
@@ -25,20 +25,19 @@ package struct MetricsRoute: Sendable {
     let access: NodeAccess?
     let server: ServerReference
     let counts: NamedCounts
-    let registry: MetricsRegistry
     let version: String
     let monitor: RequestMonitor
     /// `nil` for an observer.
     let queues: QueueWatch?
     let expected: ExpectedServices?
     let findings: OwnFindings?
+    private let omitted = OmittedQueues()
 
     package init(
         roster: Roster,
         access: NodeAccess?,
         server: ServerReference,
         counts: NamedCounts,
-        registry: MetricsRegistry,
         version: String,
         monitor: RequestMonitor = RequestMonitor(),
         queues: QueueWatch? = nil,
@@ -49,7 +48,6 @@ package struct MetricsRoute: Sendable {
         self.access = access
         self.server = server
         self.counts = counts
-        self.registry = registry
         self.version = version
         self.monitor = monitor
         self.queues = queues
@@ -81,18 +79,31 @@ package struct MetricsRoute: Sendable {
     private func response(_ found: Scrape.Found) -> Response {
         var writer = ExpositionWriter(capacity: 48 * 1_024)
         writeNode(found.report, to: &writer)
-        writeMembers(to: &writer)
+        let members = memberCounts
+        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
+        for (state, count) in members { writer.sample(count, LabelText([("state", state)])) }
         roster.servicesSoFar.write(to: &writer)
         monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
         writer.write(expected?.all ?? [])
         findings?.write(to: &writer)
-        if queues != nil { QueueMetrics(of: roster.localName, found.queues).write(to: &writer) }
-        registry.write(to: &writer)
-        writer.write(counts.now(with: found.report))
+        if queues != nil {
+            let metrics = QueueMetrics(of: roster.localName, found.queues)
+            metrics.write(to: &writer)
+            omitted.count.add(UInt64(metrics.omitted), ordering: .relaxed)
+        }
+        var readings = counts.now(with: found.report)
+        // Alerts need `memberlist_node_instances` of an observer too, which has no node.
+        for (state, count) in access == nil ? members : [] {
+            readings.gauges[CountName.members(state).text] = count
+        }
+        writer.write(readings)
         writeRequests(found.measurements, to: &writer)
         ProcessFigures.now.write(to: &writer)
-        let help = "Series left out because there were too many."
-        writer.write(.counter("pingd_metrics_refused_series", help), registry.refusedSeries)
+        let help = "Job queues whose series a scrape left out, because there were too many."
+        writer.write(
+            .counter("pingd_metrics_refused_series", help),
+            omitted.count.load(ordering: .relaxed)
+        )
         return Response(
             fields: [
                 "Content-Type": ExpositionWriter.contentType, "Cache-Control": "no-store",
@@ -133,19 +144,13 @@ package struct MetricsRoute: Sendable {
     ///
     /// `memberlist_node_instances` forgets a dead member after half a minute, before an alert can
     /// fire.
-    private func writeMembers(to writer: inout ExpositionWriter) {
+    private var memberCounts: [(state: String, count: UInt64)] {
         let known = roster.soFar
         // An observer that gets no answer knows no number; zero would mean an empty cluster.
         let states: [Member.State] = access != nil || known.isComplete ? Member.State.allCases : []
-        let counts = states.map { state in
+        return states.map { state in
             (state.rawValue, UInt64(known.snapshot.members.count { $0.state == state }))
         }
-        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
-        for (state, count) in counts { writer.sample(count, LabelText([("state", state)])) }
-        // A node reports this family through swift-metrics; alerts need it of an observer too.
-        guard access == nil else { return }
-        writer.begin(.gauge("memberlist_node_instances", "Members by their state."))
-        for (state, count) in counts { writer.sample(count, LabelText([("node_state", state)])) }
     }
 
     private func writeRequests(
@@ -165,13 +170,12 @@ package struct MetricsRoute: Sendable {
         let durations = MetricDescription(
             "pingd_http_request_duration_seconds",
             .histogram,
-            "Time from the complete request to its response, by route; includes long polls' waits.",
-            bounds: BucketBounds(ServerMeasurements.bounds)
+            "Time from the complete request to its response, by route; includes long polls' waits."
         )
         writer.begin(durations)
         for (route, latencies) in measurements?.latencies.sorted(by: { $0.key < $1.key }) ?? [] {
             let histogram = HistogramCounts(
-                durations.bounds,
+                BucketBounds(ServerMeasurements.bounds),
                 buckets: latencies.buckets,
                 sum: latencies.seconds
             )
@@ -220,6 +224,10 @@ extension ExpositionWriter {
     mutating func write(_ description: MetricDescription, _ isTrue: Bool) {
         write(description, isTrue ? 1.0 : 0.0)
     }
+}
+
+private final class OmittedQueues: Sendable {
+    let count = Atomic<UInt64>(0)
 }
 
 /// Collects what one scrape waits for: the node's report, its queues and the HTTP threads' counts.

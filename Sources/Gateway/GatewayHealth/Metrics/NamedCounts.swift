@@ -21,13 +21,17 @@ package struct NamedCounts: Sendable {
 }
 
 extension ExpositionWriter {
-    /// Writes the metrics that have a family, except those that swift-metrics has already.
+    /// Writes the metrics that have a family.
     mutating func write(_ readings: Readings) {
         for metric in readings.declarations {
-            guard let family = metric.family, family.swiftMetricsLabel == nil else { continue }
+            guard let family = metric.family else { continue }
+            let name = (family.swiftMetricsLabel == nil ? "pingd_" : "memberlist_") + family.name
             switch metric.kind {
-            case .counter: begin(.counter("pingd_\(family.name)", family.help))
-            case .gauge: begin(.gauge("pingd_\(family.name)", family.help))
+            case .counter: begin(.counter(name, family.help))
+            case .gauge: begin(.gauge(name, family.help))
+            case .histogram:
+                begin(MetricDescription(name, .histogram, family.help))
+                if let histogram = readings.histograms[family.name] { sample(histogram) }
             }
             for (labels, value) in readings.samples(of: metric) {
                 sample(value, LabelText(Array(zip(family.labels, labels))))

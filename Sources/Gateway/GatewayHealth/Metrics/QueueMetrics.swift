@@ -16,6 +16,9 @@ struct QueueMetrics {
     /// `nil` while the members are not known.
     let holders: (holding: Int, stopped: Int)?
 
+    /// The number of queues without series.
+    var omitted: Int { max(0, (queues?.count ?? 0) - Self.queueLimit) }
+
     func write(to writer: inout ExpositionWriter) {
         let members = "Members that hold job queues, or have stopped with jobs."
         writer.begin(.gauge("pingd_job_holders", members))

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import GatewayTraffic
 import PrometheusText
 import ServiceRouting
 
-/// What `GET /metrics` says of the requests that this node has relayed.
+/// What `GET /metrics` says of the requests that this node has proxied.
 extension TrafficSnapshot {
     private typealias Series = (labels: [(String, String)], tally: RequestTally)
 

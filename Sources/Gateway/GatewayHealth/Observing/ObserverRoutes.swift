@@ -10,7 +10,6 @@ import HTTP1
 package import HTTPServer
 import Inspection
 import Memberlist
-import PrometheusText
 import Reactor
 import TextForms
 
@@ -71,7 +70,6 @@ package struct ObserverRoutes: Sendable {
             access: nil,
             server: server,
             counts: counts,
-            registry: MetricsRegistry([:]),
             version: version
         ).add(to: &router)
         SamplesRoute(sampler: sampler).add(to: &router)

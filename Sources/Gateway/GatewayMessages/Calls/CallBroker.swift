@@ -6,7 +6,8 @@ import GatewayCluster
 import GatewayRequests
 import HTTPServer
 package import Memberlist
-package import Messaging
+package import MessageBuffers
+import Messaging
 import Reactor
 import Synchronization
 import TextForms

@@ -7,6 +7,7 @@ import GatewayRequests
 import HTTP1
 package import HTTPServer
 import JSONText
+import MessageBuffers
 import Messaging
 import Reactor
 import TextForms

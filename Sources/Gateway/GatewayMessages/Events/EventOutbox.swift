@@ -5,7 +5,7 @@ import GatewayRequests
 import HTTPServer
 import Journal
 import Memberlist
-import Messaging
+import MessageBuffers
 import Serf
 import Synchronization
 

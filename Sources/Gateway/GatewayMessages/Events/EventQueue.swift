@@ -3,7 +3,7 @@
 import DequeModule
 import GatewayCluster
 import Memberlist
-import Messaging
+import MessageBuffers
 
 /// The user events of this run that a member still lacks, and how far each member has come.
 struct EventQueue: Sendable {

@@ -5,7 +5,7 @@ import GatewayRequests
 import HTTP1
 package import HTTPServer
 import JSONText
-import Messaging
+import MessageBuffers
 import TextForms
 
 /// `GET /events`: events about members and messages, as server-sent events.

@@ -9,6 +9,7 @@ import JSONText
 package import Journal
 package import Logging
 package import Memberlist
+package import MessageBuffers
 package import Messaging
 import Reactor
 import Serf

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Messaging
+import MessageBuffers
 
 /// How much a feed keeps.
 package struct FeedLimits: Equatable, Sendable {

@@ -2,7 +2,7 @@
 
 import Counting
 import Journal
-import Messaging
+import MessageBuffers
 
 /// The metrics of the inbox and of the log of events.
 extension Feed {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Memberlist
-import Messaging
+import MessageBuffers
 
 /// Converts what the node reports into the types that `Feed` keeps.
 extension InboxMessage {

@@ -6,7 +6,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Memberlist
-import Messaging
+import MessageBuffers
 import Serf
 import Wire
 

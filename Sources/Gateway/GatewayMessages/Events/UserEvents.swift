@@ -6,7 +6,7 @@ import HTTPServer
 import JSONText
 import Journal
 package import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import Serf
 import Wire

@@ -5,7 +5,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Journal
-import Messaging
+import MessageBuffers
 
 /// Lists, retries and discards dead letters: `/messages/dead`, `/retry` and `/discard`.
 struct DeadLettersRoute: Sendable {

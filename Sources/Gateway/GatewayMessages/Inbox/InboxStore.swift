@@ -5,6 +5,7 @@ import DequeModule
 import Journal
 import Logging
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import Synchronization

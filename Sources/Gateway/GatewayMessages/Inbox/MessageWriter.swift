@@ -3,6 +3,7 @@
 import GatewayAPI
 import JSONText
 import Journal
+import MessageBuffers
 import Messaging
 import TextForms
 

@@ -6,6 +6,7 @@ import HTTP1
 package import HTTPServer
 import JSONText
 import Journal
+import MessageBuffers
 import Messaging
 import Reactor
 

@@ -4,6 +4,7 @@ import GatewayRequests
 import HTTPServer
 import JSONText
 import Journal
+import MessageBuffers
 import Messaging
 import Synchronization
 

@@ -5,7 +5,7 @@ import Determinism
 package import GatewayCluster
 import Journal
 package import Memberlist
-import Messaging
+import MessageBuffers
 import OutboxProtocol
 import Reactor
 import Synchronization

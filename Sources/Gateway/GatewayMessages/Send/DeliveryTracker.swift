@@ -7,7 +7,7 @@ import GatewayAPI
 import GatewayRequests
 import Journal
 import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import Synchronization
 

@@ -6,7 +6,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Memberlist
-import Messaging
+import MessageBuffers
 
 /// Messages and broadcasts that could not be sent.
 extension Problem {

@@ -310,7 +310,8 @@ extension BodyReader {
             guard try read(name, into: &choice) else {
                 throw .invalidRequest(
                     field: field,
-                    reason: "Unknown field \"\(name)\" in \(field); use owner, near, service or "
+                    reason: ReleasedWords.unknownField
+                        + " \"\(name)\" in \(field); use owner, near, service or "
                         + "meta."
                 )
             }

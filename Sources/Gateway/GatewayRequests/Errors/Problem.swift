@@ -52,8 +52,8 @@ package struct Problem: Error, Equatable, Sendable {
 
     /// The same problem of one line of a batch, which its sentence names.
     package func inLine(_ number: Int) -> Problem {
-        var problem = with(\.line, number)
-        problem.body.detail = "Line \(number): \(body.detail)"
+        var problem = self
+        problem.body = body.inLine(number)
         return problem
     }
 
@@ -86,7 +86,7 @@ extension Problem {
     /// The request has only the parameters in `known`.
     package static func unknownParameter(_ name: String, known: [String]) -> Problem {
         let step = known.isEmpty ? "this request has none." : "use \(known.alternatives)."
-        return unknown("parameter", name, among: known, otherwise: step)
+        return unknown(ReleasedWords.unknownParameter, name, among: known, otherwise: step)
     }
 
     /// The body has only the fields in `known`; `step` says what to write if none is similar.
@@ -96,17 +96,17 @@ extension Problem {
         otherwise step: String? = nil
     ) -> Problem {
         let all = "use \(known.alternatives)."
-        return unknown("field", name, among: known, otherwise: step ?? all)
+        return unknown(ReleasedWords.unknownField, name, among: known, otherwise: step ?? all)
     }
 
     private static func unknown(
-        _ kind: String,
+        _ beginning: String,
         _ name: String,
         among known: [String],
         otherwise step: String
     ) -> Problem {
         let nearest = NearestName.find(name, among: known).map { "did you mean \($0)?" }
-        let reason = "Unknown \(kind) \"\(name)\"; \(nearest ?? step)"
+        let reason = "\(beginning) \"\(name)\"; \(nearest ?? step)"
         return .invalidRequest(field: name, reason: reason)
     }
 

@@ -59,7 +59,7 @@ extension Request {
         guard let name = try reader.nextName() else { return }
         throw .invalidRequest(
             field: name,
-            reason: "Unknown field \"\(name)\"; send \(what) without a body."
+            reason: ReleasedWords.unknownField + " \"\(name)\"; send \(what) without a body."
         )
     }
 }

@@ -4,6 +4,7 @@ import Determinism
 import HTTP1
 import HTTPClient
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import ServiceRouting

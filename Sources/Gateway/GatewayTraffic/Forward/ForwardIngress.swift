@@ -6,6 +6,7 @@ import GatewayCluster
 import GatewayRequests
 import HTTP1
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import ServiceRouting

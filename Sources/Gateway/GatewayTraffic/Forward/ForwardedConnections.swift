@@ -4,6 +4,7 @@ import Determinism
 import GatewayCluster
 import HTTP1
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import Synchronization

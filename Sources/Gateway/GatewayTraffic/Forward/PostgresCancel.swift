@@ -2,6 +2,7 @@
 
 import GatewayCluster
 import Memberlist
+import MessageBuffers
 import Messaging
 import ServiceRouting
 

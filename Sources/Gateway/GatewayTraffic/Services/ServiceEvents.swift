@@ -4,7 +4,7 @@ import GatewayAPI
 package import GatewayCluster
 package import GatewayMessages
 import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import ServiceRouting
 import Synchronization

@@ -4,7 +4,7 @@ import Determinism
 import HTTP1
 import HTTPClient
 import Memberlist
-import Messaging
+import MessageBuffers
 import Reactor
 import ServiceRouting
 

@@ -3,6 +3,7 @@
 import GatewayCluster
 import HTTP1
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import ServiceRouting

@@ -2,6 +2,7 @@
 
 import HTTP1
 import Memberlist
+import MessageBuffers
 import Messaging
 import Reactor
 import ServiceRouting

@@ -152,7 +152,7 @@ final class EventDispatcher {
 
     /// Publishes the result of a probe that the failure detection has made.
     func probeEnded(_ report: ProbeReport) {
-        node.metrics.probeEnded(report.duration)
+        node.distributions.record(report.duration, in: .probe)
         node.serf.follow(report)
         node.links.probeEnded(report)
         node.published.latestProbes.add(
@@ -162,7 +162,7 @@ final class EventDispatcher {
         )
         guard let answer = report.directAnswer else { return }
         node.evidence.forget(report.target.name)
-        node.metrics.probeAnswered(answer.roundTrip)
+        node.distributions.record(answer.roundTrip, in: .roundTrip)
         guard node.subscribers.probes.hasReaders else { return }
         let member = node.participant[report.target.name] ?? report.target
         let reply = ProbeReply(

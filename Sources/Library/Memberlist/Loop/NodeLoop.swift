@@ -32,7 +32,8 @@ final class NodeLoop {
     var participant: Participant
     var zones: LinkZones
     var counters = NodeCounters()
-    var metrics: NodeMetrics
+    let swiftMetrics: SwiftMetricsOutput?
+    var distributions: Distributions
     private(set) var wallClock: WallClockOffset
     private(set) var keyring: Keyring
     private(set) var framing: Framing
@@ -86,7 +87,8 @@ final class NodeLoop {
         subscribers = node.subscribers
         methods = node.methods
         threads = node.threads
-        metrics = NodeMetrics(settings)
+        swiftMetrics = SwiftMetricsOutput(settings)
+        distributions = Distributions(alsoTo: swiftMetrics)
         startedAt = loop.now
         wallClock = WallClockOffset(
             now: MonotonicClock.now,
@@ -221,7 +223,9 @@ final class NodeLoop {
             relay.flush()
             packets.flush()
             publishIfChanged()
-            metrics.healthScore(is: inspect { $0.healthScore })
+            if let swiftMetrics, swiftMetrics.healthScore != inspect({ $0.healthScore }) {
+                swiftMetrics.publish(self)
+            }
             arm()
         }
     }
@@ -307,7 +311,7 @@ final class NodeLoop {
         let rounds = participant.statistics.gossipRounds
         run(participant.advance(to: now))
         if participant.statistics.gossipRounds != rounds {
-            metrics.gossipEnded(MonotonicClock.now - begun)
+            distributions.record(MonotonicClock.now - begun, in: .gossip)
         }
         serf.advance(to: now)
         scheduleFlush()

@@ -2,6 +2,7 @@
 
 package import Counting
 import Membership
+import Wire
 
 /// The metrics of a `Participant`; they are here because the core knows no metrics.
 extension MembershipStatistics {
@@ -12,9 +13,8 @@ extension MembershipStatistics {
         .counter(
             "degraded_probe",
             "Probes begun while this node's health score was above 0.",
-            named: "probes-degraded",
-            swiftMetrics: "degraded.probe"
-        ) { $0.degradedProbes },
+            named: "probes-degraded"
+        ) { $0.degradedProbes }.exported(as: "degraded.probe"),
         .counter(
             "probe_outcomes",
             "Probes by result.",
@@ -45,9 +45,8 @@ extension MembershipStatistics {
         .counter(
             "degraded_timeout",
             "Suspicion timeouts with fewer confirmations than expected.",
-            named: "suspicion-timeouts-degraded",
-            swiftMetrics: "degraded.timeout"
-        ) { $0.degradedTimeouts },
+            named: "suspicion-timeouts-degraded"
+        ) { $0.degradedTimeouts }.exported(as: "degraded.timeout"),
         .counter("pauses", "Times the process was paused for a second or more.", named: .pauses) {
             $0.pauses
         },
@@ -61,21 +60,18 @@ extension MembershipStatistics {
         .counter(
             "msg_alive",
             "Alive messages that changed the member table.",
-            named: "alive-accepted",
-            swiftMetrics: "msg.alive"
-        ) { $0.aliveAccepted },
+            named: "alive-accepted"
+        ) { $0.aliveAccepted }.exported(as: "msg.alive"),
         .counter(
             "msg_suspect",
             "Suspect messages that changed the member table.",
-            named: "suspect-accepted",
-            swiftMetrics: "msg.suspect"
-        ) { $0.suspectAccepted },
+            named: "suspect-accepted"
+        ) { $0.suspectAccepted }.exported(as: "msg.suspect"),
         .counter(
             "msg_dead",
             "Dead messages that changed the member table.",
-            named: "dead-accepted",
-            swiftMetrics: "msg.dead"
-        ) { $0.deadAccepted },
+            named: "dead-accepted"
+        ) { $0.deadAccepted }.exported(as: "msg.dead"),
         .counter("merges", "States of peers that were merged into the member table.") { $0.merges },
         .counter("merges_refused", "States of peers that were refused.") { $0.mergesRefused },
         .counter(
@@ -127,7 +123,25 @@ extension MembershipStatistics {
     }
 }
 
+extension Participant {
+    static let metrics: [Metric<Participant>] = [
+        .gauge("health_score", "Lifeguard's local health score: 0 is healthy, higher is worse.") {
+            $0.healthScore
+        }.exported(as: "health.score"),
+        .gauge(
+            "node_instances",
+            "Members by their state.",
+            by: "node_state",
+            series: MemberState.allCases.map { state in
+                .init("\(state)", named: .members("\(state)")) { $0.count(of: state) }
+            }
+        ).exported(as: "node.instances"),
+    ]
+}
+
 extension CountName {
+    package static func members(_ state: String) -> Self { "members-\(state)" }
+
     package static let pauses: Self = "pauses"
     package static let refutations: Self = "refutations"
     package static let droppedIncompatibleVersions: Self =

@@ -59,7 +59,7 @@ extension NodeLoop {
             uptime: loop.now - startedAt,
             messagesSent: counters[.messagesSent],
             losses: counters.losses + UInt64(clamping: broadcasts) + packets.overruns,
-            roundTrips: metrics.takeRoundTrips()
+            roundTrips: distributions.takeRoundTrips()
         )
     }
 }

@@ -56,15 +56,13 @@ extension NodeCounters {
         .counter(
             "udp_received_bytes",
             "Bytes received in UDP packets.",
-            named: "packet-bytes-received",
-            swiftMetrics: "udp.received"
-        ) { $0[.packetBytesReceived] },
+            named: "packet-bytes-received"
+        ) { $0[.packetBytesReceived] }.exported(as: "udp.received"),
         .counter(
             "udp_sent_bytes",
             "Bytes sent in UDP packets.",
-            named: "packet-bytes-sent",
-            swiftMetrics: "udp.sent"
-        ) { $0[.packetBytesSent] },
+            named: "packet-bytes-sent"
+        ) { $0[.packetBytesSent] }.exported(as: "udp.sent"),
         MessageCounts.metric.of { $0.messages },
         .counter("quarantines", "Times an address was ignored for sending malformed data.") {
             $0[.quarantines]
@@ -80,15 +78,13 @@ extension NodeCounters {
         .counter(
             "tcp_sent_bytes",
             "Bytes sent over TCP.",
-            named: "stream-bytes-sent",
-            swiftMetrics: "tcp.sent"
-        ) { $0[.streamBytesSent] },
+            named: "stream-bytes-sent"
+        ) { $0[.streamBytesSent] }.exported(as: "tcp.sent"),
         .counter(
             "tcp_accept",
             "TCP connections that peers opened.",
-            named: "streams-accepted",
-            swiftMetrics: "tcp.accept"
-        ) { $0[.streamsAccepted] },
+            named: "streams-accepted"
+        ) { $0[.streamsAccepted] }.exported(as: "tcp.accept"),
         .counter(
             "gossip_streams_dialled",
             "TCP connections that this node opened.",
@@ -112,9 +108,8 @@ extension NodeCounters {
         .counter(
             "tcp_connect",
             "Push/pulls that this node started.",
-            named: "push-pulls-dialled",
-            swiftMetrics: "tcp.connect"
-        ) { $0[.pushPullsDialled] },
+            named: "push-pulls-dialled"
+        ) { $0[.pushPullsDialled] }.exported(as: "tcp.connect"),
         .counter("push_pulls_answered", "Push/pulls that peers started and this node answered.") {
             $0[.pushPullsAnswered]
         },

@@ -276,7 +276,7 @@ extension Node {
         let answer = Promise(ifNodeEnds: nil, completion)
         post { node in
             node.lanes.collectFigures { node in
-                node.metrics.publish(node)
+                node.swiftMetrics?.publish(node)
                 answer.fulfil(node.report)
             }
         }

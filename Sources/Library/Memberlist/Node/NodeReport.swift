@@ -51,6 +51,8 @@ public struct NodeReport: Sendable {
     package var mismatchedHosts: [MismatchedHost] = []
     /// When the members gave the name to this node, after they had listed it elsewhere.
     package var acceptedAt: Instant?
+    /// The numbers that only Prometheus gets.
+    package var unlisted = Readings()
 }
 
 extension NodeLoop {
@@ -73,7 +75,8 @@ extension NodeLoop {
             probeTimeout: participant.settings.probeTimeout,
             unansweredJoins: joins.unanswered,
             mismatchedHosts: evidence.mismatched.current(at: loop.now, zones),
-            acceptedAt: acceptance.acceptedAt
+            acceptedAt: acceptance.acceptedAt,
+            unlisted: Readings(Self.unlistedMetrics, of: self)
         )
     }
 
@@ -115,16 +118,36 @@ extension NodeLoop {
         .gauge("inbound_stream_bytes", "Bytes buffered for peers' TCP connections.") {
             $0.inbound.bytesHeld
         },
-        // `NodeMetrics` reports these to swift-metrics.
-        .counter(prefix: .dropped) { $0.drops },
-        .gauge(named: "push-pull-state-bytes") { $0.exchange.localStateBytes },
-        .gauge(named: "quarantined-packet-sources") {
-            $0.quarantine.packetSources
-        },
-        .gauge(named: "quarantined-stream-sources") {
-            $0.quarantine.streamSources
-        },
+        .counter(
+            "dropped",
+            "Packets and messages that were dropped or could not be sent, by reason.",
+            by: "reason",
+            prefix: .dropped
+        ) { $0.drops }.exported(as: "dropped"),
+        .gauge(
+            "size_local_bytes",
+            "Size of the state that this node last sent in a push/pull.",
+            named: "push-pull-state-bytes"
+        ) { $0.exchange.localStateBytes }.exported(as: "size.local"),
+        .gauge(
+            "quarantine",
+            "Addresses ignored at present because they sent malformed data.",
+            by: "kind",
+            series: [
+                .init("packet", named: "quarantined-packet-sources") {
+                    $0.quarantine.packetSources
+                },
+                .init("stream", named: "quarantined-stream-sources") {
+                    $0.quarantine.streamSources
+                },
+            ]
+        ).exported(as: "quarantine"),
     ]
+
+    /// The metrics that `counters` and `queues` of a report leave out.
+    static let unlistedMetrics: [Metric<NodeLoop>] =
+        Distribution.allCases.map { $0.metric.of { (node: NodeLoop) in node.distributions } }
+        + Participant.metrics.map { $0.of { (node: NodeLoop) in node.participant } }
 
     private static let queues: [Metric<NodeLoop>.Series] = [
         queue("broadcasts") { $0.participant.queuedBroadcasts },
@@ -160,7 +183,9 @@ extension CountName {
 extension Readings {
     /// The numbers of a node; without a report its metrics are only declared.
     package init(_ report: NodeReport?) {
-        self = Readings(NodeLoop.allMetrics, of: nil) + Readings(LaneLoop.metrics, of: nil)
+        self =
+            Readings(NodeLoop.allMetrics, of: nil) + Readings(LaneLoop.metrics, of: nil)
+            + (report?.unlisted ?? Readings(NodeLoop.unlistedMetrics, of: nil))
         for count in report?.counters ?? [] { counters[count.name] = count.value }
         for count in report?.queues ?? [] { gauges[count.name] = count.value }
     }

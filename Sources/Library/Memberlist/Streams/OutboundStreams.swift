@@ -95,7 +95,7 @@ final class OutboundStreams {
         case (.success(.pushPull(var remote)), .pushPull(let join)):
             // Whether this is a join is this node's decision, not the peer's.
             remote.join = join
-            node.metrics.pushPullEnded(MonotonicClock.now - dialledAt)
+            node.distributions.record(MonotonicClock.now - dialledAt, in: .pushPull)
             receive(remote, exchange)
         case (.success(.ack(let ack)), .ping):
             node.run(node.participant.receive(streamAck: ack, for: id, at: node.loop.now))

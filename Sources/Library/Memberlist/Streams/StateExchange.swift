@@ -38,7 +38,7 @@ final class StateExchange {
         }
         localStateBytes = frame.count
         if frame.count > WireLimits.localStateWarningBytes { warnOfLargeState() }
-        node.metrics.sent(stateBytes: frame.count, of: node.participant)
+        node.swiftMetrics?.publish(node)
         return frame
     }
 
@@ -68,7 +68,7 @@ final class StateExchange {
     ) throws(MergeRefusal) {
         node.evidence.attributeAccusations(to: peer)
         defer { node.evidence.attributeAccusations(to: nil) }
-        node.metrics.received(stateBytes: size)
+        node.distributions.record(size, in: .remoteState)
         if !remote.userState.isEmpty { node.serf.witness(userState: remote.userState) }
         let restarted = node.participant.restartedSender(of: remote)
         if let stream {

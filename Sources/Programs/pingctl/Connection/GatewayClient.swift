@@ -122,8 +122,7 @@ struct GatewayClient {
         else { return .foreignAnswer(status: reply.status, server) }
         let error = PingctlError.problem(problem)
         guard let member, error.isUnknownPath else { return error }
-        // The member gets the path without `/nodes/NAME`, and each names the path that it lacks.
-        return problem.detail.contains("/nodes/") ? .outdated(server) : .outdatedMember(member)
+        return problem.lacksRemoteReads ? .outdated(server) : .outdatedMember(member)
     }
 }
 

@@ -23,7 +23,8 @@ struct EventsCommand: TableCommand {
             PINGCTL_EVENT_MEMBER, PINGCTL_EVENT_ADDRESS and PINGCTL_EVENT_STATE; for a user-event \
             PINGCTL_EVENT_NAME; for a service-update that too, the member, and the health as the \
             state. If a member is suspect or dead, PINGCTL_EVENT_SUMMARY explains why, and \
-            PINGCTL_EVENT_CAUSE is the code.
+            PINGCTL_EVENT_CAUSE is the code. The member of a message or user-event is its sender, \
+            if known; that of a receipt is the recipient.
 
             With a command, pingctl remembers the last event that it has processed, and goes on \
             after it at the next start. If pingctl was killed while the command ran, the command \

@@ -8,9 +8,6 @@ enum MemberList {
     /// Other members may be missing, although they are alive.
     case incomplete(node: String)
 
-    /// What `GET /readyz` says at nodes without the field `complete`.
-    private static let notJoined = "The node has not reached another member of the cluster yet."
-
     /// Judges an answer to `GET /members` with this query.
     init(
         _ answer: GatewayClient.DecodedReply<MembersBody>,
@@ -46,7 +43,7 @@ enum MemberList {
     private static func hasJoined(_ client: GatewayClient) throws(PingctlError) -> Bool {
         do {
             let health = try client.ask("/readyz", for: HealthBody.self, accepting: [503])
-            return health.body.reason != notJoined
+            return health.body.reason != ReleasedWords.notJoined
         } catch {
             guard !error.mayPass else { throw error }
             return true

@@ -35,13 +35,7 @@ struct LineBatch {
 
     /// Replaces the line that a refusal names by its number in the input.
     func renumbered(_ problem: ProblemBody) -> ProblemBody {
-        guard let line = problem.line, problem.detail.hasPrefix("Line \(line): ") else {
-            return problem
-        }
-        var problem: ProblemBody = problem
-        let reason: Substring = problem.detail.dropFirst("Line \(line): ".count)
-        problem.detail = "Line \(number(of: line)): \(reason)"
-        return problem
+        problem.line.map { problem.inLine(number(of: $0)) } ?? problem
     }
 }
 

@@ -42,13 +42,12 @@ struct JobLines: LineDestination {
         of batch: LineBatch,
         complain: (String) -> Void
     ) throws(PingctlError) {
-        if case .failure(.problem(var problem)) = answer.result {
+        if case .failure(.problem(let problem)) = answer.result {
             // The node refuses a body that is too large without looking at its lines.
             guard problem.status == 413, problem.line == nil, batch.count == 1 else {
                 throw .problem(batch.renumbered(problem))
             }
-            problem.detail = "Line \(batch.first): \(problem.detail)"
-            throw .problem(problem)
+            throw .problem(problem.inLine(batch.first))
         }
         let copies: Int = try answer.result.get().body.copies
         totals.jobs += batch.count

@@ -97,7 +97,8 @@ enum ProblemAdvice {
     /// The node's sentence, with what to do in brackets.
     static func sentence(of problem: ProblemBody) -> String {
         var sentence = problem.detail
-        if isTooNew(problem) {
+        // pingctl has written that name, not the user.
+        if problem.refusesName {
             if sentence.hasSuffix(".") { sentence.removeLast() }
             return sentence.prefix { $0 != ";" }
                 + "; the node is probably older than pingctl \(ProgramVersion.text), so update "
@@ -112,14 +113,6 @@ enum ProblemAdvice {
         guard !sentence.contains("--"), let step = step(for: problem) else { return sentence }
         if sentence.hasSuffix(".") { sentence.removeLast() }
         return "\(sentence) (\(step))"
-    }
-
-    /// Whether the node refuses a name that pingctl has written, not the user.
-    private static func isTooNew(_ problem: ProblemBody) -> Bool {
-        let beginnings: [String] = ["Unknown parameter ", "Unknown field ", "Only these paths "]
-        // A batch puts the number of the line first.
-        return problem.code == "invalid-request"
-            && beginnings.contains { problem.detail.contains($0) }
     }
 
     /// `nil` if the node's sentence is enough.

@@ -47,7 +47,8 @@ enum ACMESettingGroup: SettingGroup {
             text.utf8.allSatisfy({ 0x21...0x7E ~= $0 && !",:;<>?%\"\\".utf8.contains($0) })
         else {
             throw SettingError(
-                "\(text.quoted) is not one email address; write it like ops@example.com"
+                "\(text.quoted) is not one email address",
+                nextStep: "write it like ops@example.com"
             )
         }
         return text
@@ -57,8 +58,8 @@ enum ACMESettingGroup: SettingGroup {
         if text == "staging" { return ACMESettings.staging }
         guard ACMESettings.host(ofDirectory: text) != nil else {
             throw SettingError(
-                "\(text.quoted) is not valid; write staging, or a URL like "
-                    + "https://ca.example.com/directory"
+                "\(text.quoted) is not valid",
+                nextStep: "write staging, or a URL like https://ca.example.com/directory"
             )
         }
         return text
@@ -69,7 +70,8 @@ enum ACMESettingGroup: SettingGroup {
         guard words.count == 2, let key = Base64.decodeLoosely(String(words[1])), !key.isEmpty
         else {
             throw SettingError(
-                "\(path) has no binding; write only the key id, and then the HMAC key in base64",
+                "\(path) has no binding",
+                nextStep: "write only the key id, and then the HMAC key in base64",
                 ofTarget: true
             )
         }
@@ -83,7 +85,8 @@ enum ACMESettingGroup: SettingGroup {
         else {
             throw SettingError(
                 "\(path) must have one to four different lines of \(secretBytes) characters or "
-                    + "more; make one with: openssl rand -hex 32",
+                    + "more",
+                nextStep: "make one with: openssl rand -hex 32",
                 ofTarget: true
             )
         }
@@ -120,17 +123,21 @@ extension Configuration {
             guard
                 let name = ACMESettingGroup.settings.map(\.name).first(where: { given[$0] != nil })
             else { return }
-            throw failure(of: name, "works only with --public-acme; add that")
+            throw refusal(of: [name], "works only with --public-acme", nextStep: "add that")
         }
         guard Set(publicListeners.map(\.isSecure)).count == 2 else {
-            throw failure(
-                of: "public-acme",
-                "needs a listener for the authority's challenge, and one with TLS; add "
-                    + "--public-listen :80 --public-listen https://:443"
+            throw refusal(
+                of: ["public-acme"],
+                "needs a listener for the authority's challenge, and one with TLS",
+                nextStep: "add --public-listen :80 --public-listen https://:443"
             )
         }
         guard let dataDirectory else {
-            throw failure(of: "public-acme", "each start would order again; add --data-dir")
+            throw refusal(
+                of: ["public-acme"],
+                "each start would order again",
+                nextStep: "add --data-dir"
+            )
         }
         let url = acme.directory ?? ACMESettings.letsEncrypt
         var settings: ACMESettings
@@ -149,7 +156,7 @@ extension Configuration {
                 } else {
                     error.description
                 }
-            throw failure(of: "public-acme-ca", sentence, ofTarget: true)
+            throw refusal(of: ["public-acme-ca"], quoting: sentence, ofTarget: true)
         }
         let host = ACMESettings.host(ofDirectory: url) ?? ""
         settings.isPublic =
@@ -160,9 +167,10 @@ extension Configuration {
         settings.secrets = acme.secrets ?? []
         published.acme = settings
         guard published.orderedHosts.count <= ReportExchange.hostLimit else {
-            throw failure(
-                of: "public-acme",
-                "serves at most \(ReportExchange.hostLimit) hosts; use --public-cert for the others"
+            throw refusal(
+                of: ["public-acme"],
+                "serves at most \(ReportExchange.hostLimit) hosts",
+                nextStep: "use --public-cert for the others"
             )
         }
     }

@@ -121,7 +121,8 @@ struct Configuration: Sendable {
     ) throws(StartFailure) {
         guard let name = given["name"]?.texts.last ?? hostName else {
             throw .configuration(
-                "this machine has no usable host name; give the node one with --name"
+                "this machine has no usable host name",
+                nextStep: "give the node one with --name"
             )
         }
         self.init(name: name)
@@ -144,30 +145,38 @@ struct Configuration: Sendable {
 
     /// Refuses values that are possible, but not together.
     private func checkCombinations() throws(StartFailure) {
-        func refuse(_ names: [String], _ sentence: String) -> StartFailure {
-            StartFailure(SettingError(sentence), at: given.origin(of: names))
-        }
         if case .listener(let address)? = proxyAddress, address == http, !address.isAnyPort {
-            throw refuse(
-                ["proxy-listen"],
-                "\(address) is already the address of the API; use another one, or a host name"
+            throw refusal(
+                of: ["proxy-listen"],
+                "\(address) is already the address of the API",
+                nextStep: "use another one, or a host name"
             )
         }
         // An observer has no node, whose settings could contradict each other.
         guard try observerSettings() == nil else { return }
         if let dns = dnsAddress, dns.port != 0, dns == bind || .tcp(dns) == http {
             let owner = dns == bind ? "the gossip" : "the API"
-            throw refuse(["dns"], "\(dns) is already the address of \(owner); use another port")
+            throw refusal(
+                of: ["dns"],
+                "\(dns) is already the address of \(owner)",
+                nextStep: "use another port"
+            )
         }
         if joinOnce, node.join.isEmpty {
-            throw refuse(["join-once"], "there is no node to join; give an address with --join")
+            throw refusal(
+                of: ["join-once"],
+                "there is no node to join",
+                nextStep: "give an address with --join"
+            )
         }
         let versions = node.delegateVersions
         guard versions.min <= versions.current, versions.current <= versions.max else {
-            throw refuse(
-                ["delegate-protocol-version", "delegate-protocol-max", "delegate-protocol-min"],
-                "the delegate version \(versions.current) must be between \(versions.min) (min) "
-                    + "and \(versions.max) (max)"
+            throw refusal(
+                of: [
+                    "delegate-protocol-version", "delegate-protocol-max", "delegate-protocol-min",
+                ],
+                "the delegate version \(versions.current) is out of range",
+                nextStep: "use \(versions.min) (min) to \(versions.max) (max)"
             )
         }
         try checkServices()
@@ -175,11 +184,11 @@ struct Configuration: Sendable {
         let all = announcedMetadata.count
         guard all <= TagMetadata.limitBytes else {
             let fits = alone <= TagMetadata.limitBytes
-            throw refuse(
-                ["meta"],
+            throw refusal(
+                of: ["meta"],
                 "the tags have \(alone) bytes"
-                    + (fits ? ", \(all) with those of pingd itself" : "")
-                    + "; the limit is \(TagMetadata.limitBytes)"
+                    + (fits ? ", \(all) with those of pingd itself" : ""),
+                nextStep: "the limit is \(TagMetadata.limitBytes)"
             )
         }
         if let impossible = nodeSettings.impossibleSetting {
@@ -187,63 +196,7 @@ struct Configuration: Sendable {
             let names = impossible.names.map { property in
                 property.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
             }
-            throw refuse(names, impossible.sentence)
-        }
-    }
-
-    /// Refuses to take over what would open the API of a running node by accident.
-    ///
-    /// A file can be empty because its disk is full, or because it is just being written.
-    func checkReload(from former: Configuration) throws(StartFailure) {
-        if httpTokens == nil, former.httpTokens != nil {
-            throw .configuration(
-                "http-token-file is no longer set; to allow clients without a token, restart pingd"
-            )
-        }
-        guard isObserver == former.isObserver else {
-            throw .configuration("observe was added or removed; that needs a restart of pingd")
-        }
-        try checkReloadOfTLS(from: former)
-        try checkReloadOfPublic(from: former)
-        if let file = given.emptyFile, !gateway.allowed.isSubset(of: former.gateway.allowed) {
-            throw .configuration(
-                "\(file) has become empty; to permit everything, write http-allow: [read, send, "
-                    + "operate]"
-            )
-        }
-        if let file = given.emptyFile, services.rules.isEmpty, !former.services.rules.isEmpty {
-            throw .configuration(
-                "\(file) has become empty; to open a service to all members, write service-allow: "
-                    + "NAME=*"
-            )
-        }
-        // With another key the node would lose its cluster.
-        if let path = newKeyring, keys != former.keys {
-            throw .configuration("the keyring \(path) no longer exists; restore it")
-        }
-    }
-
-    /// The changed settings that a reload applies, without those of the `refused` steps.
-    func reloadableChanges(
-        from former: Configuration,
-        except refused: Set<Setting.ReloadStep>
-    ) -> [Setting] {
-        // A running API goes on to speak TLS, or not to.
-        let togglesTLS: Bool = (tls.certificate == nil) != (former.tls.certificate == nil)
-        let fixed: [String] = togglesTLS ? TLSSettings.settings.map(\.name) : []
-        return differences(from: former).filter { setting in
-            setting.reloads && !fixed.contains(setting.name)
-                && setting.reloadStep.map(refused.contains) != true
-        }
-    }
-
-    /// The settings whose values differ, in the order of `Setting.all`.
-    func differences(from other: Configuration) -> [Setting] {
-        Setting.all.filter { setting in
-            guard !setting.agrees(self, other) else { return false }
-            // If the profile has changed, only the profile is listed, and not each of its defaults.
-            return !setting.isOfProfile || given[setting.name] != nil
-                || other.given[setting.name] != nil
+            throw refusal(of: names, quoting: impossible.sentence)
         }
     }
 }

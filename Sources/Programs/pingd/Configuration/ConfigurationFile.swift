@@ -22,7 +22,10 @@ struct ConfigurationFile {
         let text = try Self.text(path)
         guard let root = try Self.document(text, path), !root.isVoid else { return }
         guard case .mapping(let pairs) = root.content else {
-            throw .configuration("\(path):1: expected lines like \"name: node1\"")
+            throw .configuration(
+                "\(path):1: the file has no settings",
+                nextStep: "write lines like \"name: node1\""
+            )
         }
         try Self.refuseUnknownKeys(pairs.map(\.key), path)
         for (key, value) in pairs {
@@ -31,7 +34,7 @@ struct ConfigurationFile {
             guard let setting = Setting.named(name) else { continue }
             guard let texts = Self.texts(value, for: setting) else {
                 throw .configuration(
-                    "\(place): \(name) must be \(Self.shape(of: setting))"
+                    quoting: "\(place): \(name) must be \(Self.shape(of: setting))"
                         + Self.hint(text, line: value.line)
                 )
             }
@@ -50,8 +53,8 @@ struct ConfigurationFile {
             SerfSetting.advice(onKeys: unknown.compactMap(\.text))
             ?? Setting.nearest(to: name).map { "did you mean \"\($0)\"?" }
         throw .configuration(
-            "\(path):\(first.line): unknown key \"\(PrintableText.escaping(name))\"; "
-                + (help ?? "see pingd --help")
+            "\(path):\(first.line): unknown key \"\(PrintableText.escaping(name))\"",
+            nextStep: (help ?? "see pingd --help")
         )
     }
 
@@ -62,16 +65,22 @@ struct ConfigurationFile {
         } catch {
             switch error {
             case .unreadable(let errno):
-                throw .configuration("cannot read \(path): \(SystemText.of(errno)) (--config)")
+                throw .configuration(
+                    quoting: FailureText.unreadable(path, errno: errno).sentence + " (--config)"
+                )
             case .tooLarge:
                 throw .configuration(
-                    "\(path) is larger than \(limitBytes) bytes; use another file (--config)"
+                    "\(path) is larger than \(limitBytes) bytes",
+                    nextStep: "use another file (--config)"
                 )
             }
         }
         guard let text = String(validating: bytes, as: UTF8.self) else {
             let line = SavedText.invalidLine(bytes) ?? 1
-            throw .configuration("\(path):\(line): not UTF-8; save the file in UTF-8 (--config)")
+            throw .configuration(
+                "\(path):\(line): not UTF-8",
+                nextStep: "save the file in UTF-8 (--config)"
+            )
         }
         return text
     }
@@ -86,10 +95,10 @@ struct ConfigurationFile {
             let place = path + (error.line.map { ":\($0)" } ?? "")
             let problem = PrintableText.escaping(error.problem)
             guard error.problem != YAMLError.secondDocument else {
-                throw .configuration("\(place): \(problem); remove the line ---")
+                throw .configuration("\(place): \(problem)", nextStep: "remove the line ---")
             }
             let hint = error.line.map { Self.hint(text, line: $0) } ?? ""
-            throw .configuration("\(place): not valid YAML: \(problem)\(hint)")
+            throw .configuration(quoting: "\(place): not valid YAML: \(problem)\(hint)")
         }
     }
 }

@@ -24,8 +24,8 @@ enum DNSSettings: SettingGroup {
     private static func domain(_ text: String) throws(SettingError) -> String {
         guard ClusterZone(domain: text) != nil else {
             throw SettingError(
-                "\(text.quoted) is not a domain of at most \(ClusterZone.domainBytes) bytes; "
-                    + "write it like pingd or cluster.internal"
+                "\(text.quoted) is not a domain of at most \(ClusterZone.domainBytes) bytes",
+                nextStep: "write it like pingd or cluster.internal"
             )
         }
         return text

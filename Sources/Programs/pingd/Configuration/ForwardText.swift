@@ -14,13 +14,16 @@ enum ForwardText {
 
     static func forwards(_ texts: [String]) throws(SettingError) -> [Forward] {
         guard texts.count <= limit else {
-            throw SettingError("there are \(texts.count) forwards; the limit is \(limit)")
+            throw SettingError(
+                "there are \(texts.count) forwards",
+                nextStep: "the limit is \(limit)"
+            )
         }
         var seen: Set<SocketAddress> = []
         return try texts.map { text throws(SettingError) in
             let forward: Forward = try forward(text)
             guard seen.insert(forward.address).inserted else {
-                throw SettingError("\(forward.address) is given twice; remove one")
+                throw SettingError("\(forward.address) is given twice", nextStep: "remove one")
             }
             return forward
         }
@@ -34,7 +37,10 @@ enum ForwardText {
             given.port != 0 || parts[0].hasSuffix(":0"),
             let address = SocketAddress(literal: given.address, port: given.port)
         else {
-            throw SettingError("\(text.quoted) is not valid; write it like 127.0.0.1:5432=db")
+            throw SettingError(
+                "\(text.quoted) is not valid",
+                nextStep: "write it like 127.0.0.1:5432=db"
+            )
         }
         return Forward(address, to: service)
     }

@@ -61,8 +61,8 @@ enum HTTPSettings: SettingGroup {
         try PlainText.items(texts).map { text throws(SettingError) in
             guard let origin = WebOrigin(text) else {
                 throw SettingError(
-                    "\(text.quoted) is not the origin of a web page; write it like "
-                        + "https://console.example.com, without a path"
+                    "\(text.quoted) is not the origin of a web page",
+                    nextStep: "write it like https://console.example.com, without a path"
                 )
             }
             return origin
@@ -73,7 +73,8 @@ enum HTTPSettings: SettingGroup {
         try PlainText.items(texts).map { text throws(SettingError) in
             guard !text.contains(where: { " :/".contains($0) }) else {
                 throw SettingError(
-                    "\(text.quoted) is not a host name; write it without http:// and port",
+                    "\(text.quoted) is not a host name",
+                    nextStep: "write it without http:// and port",
                     ofTarget: true
                 )
             }
@@ -189,7 +190,7 @@ enum ApplicationSettings: SettingGroup {
         do throws(UpstreamAddressError) {
             return try UpstreamAddress(text)
         } catch {
-            throw SettingError("\(text.quoted) \(error.sentence.dropLast())")
+            throw SettingError(quoting: "\(text.quoted) \(error.sentence.dropLast())")
         }
     }
 
@@ -198,7 +199,8 @@ enum ApplicationSettings: SettingGroup {
         for name in methods
         where name.utf8.count > 32 || !name.utf8.allSatisfy({ (0x41...0x5A).contains($0) }) {
             throw SettingError(
-                "\(name.quoted) is not a method; write them in capitals, like GET,POST"
+                "\(name.quoted) is not a method",
+                nextStep: "write them in capitals, like GET,POST"
             )
         }
         return Set(methods)
@@ -207,8 +209,8 @@ enum ApplicationSettings: SettingGroup {
     private static func prefixes(_ texts: [String]) throws(SettingError) -> [String] {
         for text in texts where !ProxySettings.isPrefix(text) {
             throw SettingError(
-                "\(text.quoted) is not the beginning of a path in its plain form; "
-                    + "write it like /api, without dot segments and needless escapes"
+                "\(text.quoted) is not the beginning of a path in its plain form",
+                nextStep: "write it like /api, without dot segments and needless escapes"
             )
         }
         return texts
@@ -305,7 +307,10 @@ enum LogSettings: SettingGroup {
 
     private static func target(_ text: String) throws(SettingError) -> String {
         guard !["true", "false", "on", "off", "yes", "no", "stderr"].contains(text) else {
-            throw SettingError("write the path of a file, or stdout; leave it out for no log")
+            throw SettingError(
+                "write the path of a file, or stdout",
+                nextStep: "leave it out for no log"
+            )
         }
         return try PlainText.line(text, limitBytes: 4_000)
     }

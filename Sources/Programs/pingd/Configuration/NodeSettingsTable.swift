@@ -35,7 +35,8 @@ enum IdentitySettings: SettingGroup {
         let name = try PlainText.line(text, limitBytes: ClusterService.nameBytes)
         guard ClusterService(cluster: name) != nil else {
             throw SettingError(
-                "\(text.quoted) is not valid; use 1 to 57 bytes, or a domain like test.example.org"
+                "\(text.quoted) is not valid",
+                nextStep: "use 1 to 57 bytes, or a domain like test.example.org"
             )
         }
         return name

@@ -80,15 +80,19 @@ extension Configuration {
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {
-            throw refusal(name, "only a member can use this; leave out either it or --observe")
+            throw refusal(
+                of: [name, "observe"],
+                "only a member can use this",
+                nextStep: "leave out either it or --observe"
+            )
         }
         let port: UInt16 = observing.kind?.defaultPort ?? ClusterKind.usualPort
         let addresses = try observing.addresses.map { text throws(StartFailure) in
             guard let address = GivenAddress(text, defaultPort: port) else {
                 throw refusal(
-                    "observe",
-                    "\(text.quoted) is not valid\(GivenAddress.remark(on: text)); "
-                        + "write HOST or HOST:PORT"
+                    of: ["observe", "observe"],
+                    "\(text.quoted) is not valid\(GivenAddress.remark(on: text))",
+                    nextStep: "write HOST or HOST:PORT"
                 )
             }
             return address
@@ -103,19 +107,30 @@ extension Configuration {
     private func lookSettings() throws(StartFailure) -> LookSettings {
         var look = LookSettings()
         look.label = node.label
-        guard let keyring = try? Keyring(keys) else { throw refusal("key", "the key is not valid") }
+        guard let keyring = try? Keyring(keys) else {
+            throw refusal(
+                of: ["key", "observe"],
+                "the key is not valid",
+                nextStep: "make one with: pingctl keys generate"
+            )
+        }
         look.keyring = keyring
         look.allowedNetworks = try node.cidrsAllowed.map { text throws(StartFailure) in
             guard let network = NetworkPrefix(cidr: text) else {
-                throw refusal("cidrs-allowed", "\(text.quoted) is not a network like 10.0.0.0/8")
+                throw refusal(
+                    of: ["cidrs-allowed", "observe"],
+                    "\(text.quoted) is not a network",
+                    nextStep: "write it like 10.0.0.0/8"
+                )
             }
             return network
         }
         if let kind = observing.kind {
             guard let transport = kind.transport(withTLS: observing.usesTLS) else {
                 throw refusal(
-                    "observe-kind",
-                    "\(kind.rawValue) does not gossip over TLS; leave out --observe-tls-…"
+                    of: ["observe-kind", "observe"],
+                    "\(kind.rawValue) does not gossip over TLS",
+                    nextStep: "leave out --observe-tls-…"
                 )
             }
             look.transport = transport
@@ -128,8 +143,9 @@ extension Configuration {
     private func trustInMembers() throws(StartFailure) -> ServerTrust? {
         guard observing.key == nil || observing.certificate != nil else {
             throw refusal(
-                "observe-tls-key",
-                "a certificate is missing; give one with --observe-tls-cert"
+                of: ["observe-tls-key", "observe"],
+                "a certificate is missing",
+                nextStep: "give one with --observe-tls-cert"
             )
         }
         guard observing.usesTLS else { return nil }
@@ -140,12 +156,8 @@ extension Configuration {
             blamed = "observe-tls-cert"
             return try ServerTrust(observing.authorities, showing: certificate, key: observing.key)
         } catch {
-            let error = SettingError(error.description, ofTarget: true)
+            let error = SettingError(quoting: error.description, ofTarget: true)
             throw StartFailure(error, at: given.origin(of: [blamed]))
         }
-    }
-
-    private func refusal(_ name: String, _ sentence: String) -> StartFailure {
-        StartFailure(SettingError(sentence), at: given.origin(of: [name, "observe"]))
     }
 }

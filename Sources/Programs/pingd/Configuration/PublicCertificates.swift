@@ -69,7 +69,7 @@ enum PublicCertificates {
             ![.stray, .unknownLayout, .emptyFolder].contains($0.kind)
         }
         if let problem = failed?.problem, found.allSatisfy({ $0.files == nil }) {
-            throw SettingError(problem, ofTarget: true)
+            throw SettingError(quoting: problem, ofTarget: true)
         }
         // Clients that name no host get the first certificate, which must not be an authority's.
         let isStray: (Entry) -> Bool = { strayStems.contains($0.stem) }
@@ -161,10 +161,11 @@ enum PublicCertificates {
     private static func entries(of path: String) throws(SettingError) -> [String] {
         guard access(path, R_OK | X_OK) == 0,
             let names = try? FileManager.default.contentsOfDirectory(atPath: path)
-        else { throw SettingError("cannot read \(path): \(SystemText.of(errno))", ofTarget: true) }
+        else { throw SettingError(.unreadable(path, errno: errno), ofTarget: true) }
         guard names.count <= limit else {
             throw SettingError(
-                "\(path) has more than \(limit) entries; use another directory",
+                "\(path) has more than \(limit) entries",
+                nextStep: "use another directory",
                 ofTarget: true
             )
         }

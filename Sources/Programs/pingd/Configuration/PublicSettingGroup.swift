@@ -118,17 +118,19 @@ enum PublicSettingGroup: SettingGroup {
             let sides: [String] = text.parts(separatedBy: "=").map(\.trimmed)
             guard sides.count == 2, let service = ServiceName(sides[1]) else {
                 throw SettingError(
-                    "\(text.quoted) does not name a service; write it like example.com=web"
+                    "\(text.quoted) does not name a service",
+                    nextStep: "write it like example.com=web"
                 )
             }
             guard let publication = Publication(sides[0], service: service) else {
                 throw SettingError(
-                    "\(sides[0].quoted) is not a host with an optional plain path; write it like "
+                    "\(sides[0].quoted) is not a host with an optional plain path",
+                    nextStep: "write it like "
                         + "example.com or example.com/api, in ASCII and without http:// and port"
                 )
             }
             guard places.insert(publication.host + publication.prefix).inserted else {
-                throw SettingError("\(sides[0].quoted) is published twice; remove one")
+                throw SettingError("\(sides[0].quoted) is published twice", nextStep: "remove one")
             }
             return publication
         }
@@ -143,7 +145,10 @@ enum PublicSettingGroup: SettingGroup {
             } else if text == "unix" {
                 proxies.includesUnix = true
             } else {
-                throw SettingError("\(text.quoted) is not a network; write it like 10.0.0.0/24")
+                throw SettingError(
+                    "\(text.quoted) is not a network",
+                    nextStep: "write it like 10.0.0.0/24"
+                )
             }
         }
         return proxies
@@ -151,7 +156,10 @@ enum PublicSettingGroup: SettingGroup {
 
     private static func path(_ text: String) throws(SettingError) -> String {
         guard Publication.isPlain(text), text != "/" else {
-            throw SettingError("\(text.quoted) is not a path of its own; write it like /.ready")
+            throw SettingError(
+                "\(text.quoted) is not a path of its own",
+                nextStep: "write it like /.ready"
+            )
         }
         return text
     }
@@ -159,7 +167,8 @@ enum PublicSettingGroup: SettingGroup {
     private static func directory(_ text: String) throws(SettingError) -> String {
         guard PublicCertificates.isDirectory(text) else {
             throw SettingError(
-                "\(text.quoted) is not a directory; create it, or use another path",
+                "\(text.quoted) is not a directory",
+                nextStep: "create it, or use another path",
                 ofTarget: true
             )
         }
@@ -168,7 +177,10 @@ enum PublicSettingGroup: SettingGroup {
 
     private static func origin(_ text: String) throws(SettingError) -> WebOrigin {
         guard let origin = WebOrigin(text) else {
-            throw SettingError("\(text.quoted) is not valid; write it like http://gw2.example.com")
+            throw SettingError(
+                "\(text.quoted) is not valid",
+                nextStep: "write it like http://gw2.example.com"
+            )
         }
         return origin
     }
@@ -190,7 +202,10 @@ struct PublicListenAddress: Equatable, Sendable {
             standard: standard
         )
         if scheme.isEmpty, case .tcp(let given) = address, given.port == 443 {
-            throw SettingError("\(text.quoted) would not use TLS; write https://\(given)")
+            throw SettingError(
+                "\(text.quoted) would not use TLS",
+                nextStep: "write https://\(given)"
+            )
         }
     }
 }
@@ -235,7 +250,7 @@ extension Configuration {
             )
             published.identity = try ServerIdentity(choosingAmong: published.certificates)
         } catch {
-            throw failure(of: "public-cert", error.description, ofTarget: true)
+            throw refusal(of: ["public-cert"], quoting: error.description, ofTarget: true)
         }
         published.hostsAwaitingCertificate = hostsOfUnusableCertificates
         published.emptyCertificateFolders = publicCertificates.filter { $0.kind == .emptyFolder }
@@ -250,33 +265,36 @@ extension Configuration {
                 "public-maintenance", "public-proxy-protocol",
             ]
             guard let name = names.first(where: { given[$0] != nil }) else { return }
-            throw failure(of: name, "works only with --public-listen; add that")
+            throw refusal(of: [name], "works only with --public-listen", nextStep: "add that")
         }
         guard node.lanes else {
-            throw failure(
-                of: "public-listen",
-                "requests reach a service over lanes; leave out --no-lanes"
+            throw refusal(
+                of: ["public-listen"],
+                "requests reach a service over lanes",
+                nextStep: "leave out --no-lanes"
             )
         }
         for (index, own) in listeners.enumerated() where own.role == .visitors {
             for other in listeners[..<index] where other.address.collides(with: own.address) {
-                throw failure(
-                    of: "public-listen",
-                    "\(own.address) overlaps with \(other.address) of \(other.role.flag); "
-                        + "change or remove one"
+                throw refusal(
+                    of: ["public-listen"],
+                    "\(own.address) overlaps with \(other.address) of \(other.role.flag)",
+                    nextStep: "change or remove one"
                 )
             }
         }
         switch (publicListeners.contains(where: \.isSecure), given["public-cert"] != nil) {
         case (true, false) where acme.email == nil:
-            throw failure(
-                of: "public-listen",
-                "https:// needs certificates; add --public-acme EMAIL, or --public-cert"
+            throw refusal(
+                of: ["public-listen"],
+                "https:// needs certificates",
+                nextStep: "add --public-acme EMAIL, or --public-cert"
             )
         case (false, true):
-            throw failure(
-                of: "public-cert",
-                "no listener uses TLS; add --public-listen https://:443"
+            throw refusal(
+                of: ["public-cert"],
+                "no listener uses TLS",
+                nextStep: "add --public-listen https://:443"
             )
         default: return
         }
@@ -286,13 +304,16 @@ extension Configuration {
     func checkReloadOfPublic(from former: Configuration) throws(StartFailure) {
         // The file may be empty because it is just being written.
         if publicListeners.isEmpty, !former.publicListeners.isEmpty {
-            throw .configuration("public-listen is no longer set; to close it, restart pingd")
+            throw .configuration(
+                "public-listen is no longer set",
+                nextStep: "to close it, restart pingd"
+            )
         }
         for files in publicFiles where !former.publicFiles.contains(files) {
             do throws(CertificateError) {
                 _ = try ServerIdentity(files, at: Self.now)
             } catch {
-                throw failure(of: "public-cert", error.description, ofTarget: true)
+                throw refusal(of: ["public-cert"], quoting: error.description, ofTarget: true)
             }
         }
         let ordered = published.orderedHosts
@@ -300,7 +321,8 @@ extension Configuration {
         guard !missing.isEmpty else { return }
         if let host = missing.first(where: former.published.orderedHosts.contains) {
             throw .configuration(
-                "public-acme no longer gets a certificate for \(host); restore it, or restart pingd"
+                "public-acme no longer gets a certificate for \(host)",
+                nextStep: "restore it, or restart pingd"
             )
         }
         let shown = HostCertificates(
@@ -308,7 +330,8 @@ extension Configuration {
         )
         if let host = missing.first(where: shown.cover) {
             throw .configuration(
-                "public-cert no longer has a certificate for \(host); restore it, or restart pingd"
+                "public-cert no longer has a certificate for \(host)",
+                nextStep: "restore it, or restart pingd"
             )
         }
     }
@@ -320,11 +343,5 @@ extension Configuration {
         if settings.listeners.isEmpty { settings.readyPath = nil }
         if !settings.listeners.contains(where: \.isSecure) { settings.acme = nil }
         return settings
-    }
-
-    func failure(of name: String, _ sentence: String, ofTarget: Bool = false)
-        -> StartFailure
-    {
-        StartFailure(SettingError(sentence, ofTarget: ofTarget), at: given.origin(of: [name]))
     }
 }

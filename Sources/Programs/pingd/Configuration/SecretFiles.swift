@@ -23,7 +23,8 @@ enum KeyringFile {
         let file = try readSecrets(path, limitBytes: KeyringText.limitBytes)
         guard file.access.isPrivate else {
             throw SettingError(
-                "every user of this machine may use \(path); change that with: chmod 600 "
+                "every user of this machine may use \(path)",
+                nextStep: "change that with: chmod 600 "
                     + ShellWord.quoted(path),
                 ofTarget: true
             )
@@ -31,7 +32,7 @@ enum KeyringFile {
         do {
             return try KeyringText.keys(file.bytes, in: path)
         } catch {
-            throw SettingError(error.sentence, ofTarget: true)
+            throw SettingError(quoting: error.sentence, ofTarget: true)
         }
     }
 }
@@ -48,7 +49,7 @@ extension KeyringFile {
         do throws(OutputFile.Failure) {
             try OutputFile.replace(target ?? path, with: text(keys))
         } catch {
-            throw .unwritableFile(path: path, errno: error.errno)
+            throw SettingError(.unwritable(path, errno: error.errno), ofTarget: true)
         }
     }
 
@@ -65,7 +66,7 @@ enum KeyText {
         do {
             return try KeyringText.key(text)
         } catch {
-            throw SettingError(error.sentence)
+            throw SettingError(quoting: error.sentence)
         }
     }
 }
@@ -98,12 +99,16 @@ enum TokenFile {
             do throws(SettingError) {
                 if let token = try token(in: line) { tokens.append(token) }
             } catch {
-                throw SettingError("\(path):\(index + 1): \(error.sentence)", ofTarget: true)
+                throw SettingError(
+                    quoting: "\(path):\(index + 1): \(error.sentence)",
+                    ofTarget: true
+                )
             }
         }
         guard !tokens.isEmpty else {
             throw SettingError(
-                "\(path) has no token; make one with: head -c 32 /dev/urandom | base64 > "
+                "\(path) has no token",
+                nextStep: "make one with: head -c 32 /dev/urandom | base64 > "
                     + ShellWord.quoted(path),
                 ofTarget: true
             )
@@ -117,7 +122,8 @@ enum TokenFile {
         guard let token = words.first, token.first != UInt8(ascii: "#") else { return nil }
         guard token.count <= tokenBytes, token.allSatisfy({ 0x21...0x7E ~= $0 }) else {
             throw SettingError(
-                "is not a token; write 1 to \(tokenBytes) visible ASCII characters"
+                "is not a token",
+                nextStep: "write 1 to \(tokenBytes) visible ASCII characters"
             )
         }
         // Anybody would guess a token like `---`.
@@ -133,7 +139,10 @@ enum TokenFile {
             var worker = BearerToken(Array(token), for: [])
             worker.queues = Set(parts[1].parts(separatedBy: ",").map(\.trimmed))
             guard worker.queues.allSatisfy(QueueName.isValid) else {
-                throw SettingError("after queue=, write only NAME,NAME")
+                throw SettingError(
+                    "a queue's name is not valid",
+                    nextStep: "after queue=, write only NAME,NAME"
+                )
             }
             return worker
         }
@@ -151,21 +160,24 @@ enum TokenFile {
 
     private static func permissions(in text: String) throws(SettingError) -> Set<Permission> {
         if let permissions = try? Permission.read([text]) { return permissions }
-        if text.contains("queue") {
-            throw SettingError("to limit a token to queues, write only queue=NAME,NAME after it")
-        }
-        throw SettingError(
-            text.contains("service")
-                ? "to limit a token to services, write only service=NAME,NAME after it"
-                : "the permissions after a token must be from read,send,operate; write a comment "
-                    + "on its own line"
-        )
+        let step: String =
+            if text.contains("queue") {
+                "to limit a token to queues, write only queue=NAME,NAME after it"
+            } else if text.contains("service") {
+                "to limit a token to services, write only service=NAME,NAME after it"
+            } else {
+                "choose from read,send,operate, and write a comment on its own line"
+            }
+        throw SettingError("the permissions after a token are unknown", nextStep: step)
     }
 
     private static func services(in text: String) throws(SettingError) -> Set<String> {
         let names: [String?] = text.parts(separatedBy: ",").map { ServiceName($0.trimmed)?.text }
         guard !names.contains(nil) else {
-            throw SettingError("after service= or deploy=, write only NAME,NAME")
+            throw SettingError(
+                "a service's name is not valid",
+                nextStep: "after service= or deploy=, write only NAME,NAME"
+            )
         }
         return Set(names.compactMap(\.self))
     }
@@ -189,10 +201,11 @@ func readSecrets(
     } catch {
         switch error {
         case .unreadable(let errno):
-            throw SettingError("cannot read \(path): \(SystemText.of(errno))", ofTarget: true)
+            throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
         case .tooLarge:
             throw SettingError(
-                "\(path) is larger than \(limitBytes) bytes; use another file",
+                "\(path) is larger than \(limitBytes) bytes",
+                nextStep: "use another file",
                 ofTarget: true
             )
         }

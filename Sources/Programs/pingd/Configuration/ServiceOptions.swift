@@ -18,18 +18,21 @@ struct InstanceScope: Hashable, Sendable, CustomStringConvertible {
     ) {
         let parts: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
         guard parts.count == 2 else {
-            throw SettingError("\(text.quoted) is not valid; write it like \(example)")
+            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
         }
         let names: [String] = parts[0].parts(separatedBy: "/", atMost: 2)
         guard let service = names.first.flatMap({ ServiceName($0) }) else {
             throw SettingError(
-                "\(parts[0].quoted) is not the name of a service; use 1 to 63 letters, digits "
-                    + "and hyphens, without a hyphen at either end"
+                "\(parts[0].quoted) is not the name of a service",
+                nextStep: "use 1 to 63 letters, digits and hyphens, without a hyphen at either end"
             )
         }
         guard names.count == 2 else { return (InstanceScope(service: service), parts[1]) }
         guard let id = InstanceID(names[1]) else {
-            throw SettingError("\(names[1].quoted) is not an id; use \(InstanceID.rule)")
+            throw SettingError(
+                "\(names[1].quoted) is not an id",
+                nextStep: "use \(InstanceID.rule)"
+            )
         }
         return (InstanceScope(service: service, id: id), parts[1])
     }
@@ -110,7 +113,10 @@ struct ServiceOptions: Sendable {
             }
             if let scope, let earlier = values[scope] {
                 guard option == .tags || option == .checkStatus else {
-                    throw SettingError("the service \(scope) is given twice; remove one")
+                    throw SettingError(
+                        "the service \(scope) is given twice",
+                        nextStep: "remove one"
+                    )
                 }
                 value = earlier + "," + value
             }

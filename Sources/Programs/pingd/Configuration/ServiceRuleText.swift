@@ -15,15 +15,22 @@ enum ServiceRuleText {
         for text in texts {
             let (scope, members) = try InstanceScope.pair(text, like: "db=web1,api-*")
             guard scope.id == nil else {
-                throw SettingError("a rule holds for all instances; write \(scope.service)=MEMBERS")
+                throw SettingError(
+                    "a rule holds for all instances",
+                    nextStep: "write \(scope.service)=MEMBERS"
+                )
             }
             guard !members.isEmpty else {
-                throw SettingError("the rule for \(scope) names no member; write * to allow all")
+                throw SettingError(
+                    "the rule for \(scope) names no member",
+                    nextStep: "write * to allow all"
+                )
             }
             for entry in members.parts(separatedBy: ",").map(\.trimmed) {
                 guard rules[scope.service, default: MemberRule()].add(entry) else {
                     throw SettingError(
-                        "\(entry.quoted) is not valid; use names, patterns like web-* and tags "
+                        "\(entry.quoted) is not valid",
+                        nextStep: "use names, patterns like web-* and tags "
                             + "like tag:role=web, separated by commas"
                     )
                 }

@@ -85,7 +85,8 @@ enum ServiceSettingGroup: SettingGroup {
     {
         guard texts.count <= ServiceOffer.limit else {
             throw SettingError(
-                "there are \(texts.count) instances; the limit is \(ServiceOffer.limit)"
+                "there are \(texts.count) instances",
+                nextStep: "the limit is \(ServiceOffer.limit)"
             )
         }
         let pairs: [(scope: InstanceScope, value: String)] = try texts.map {
@@ -102,13 +103,13 @@ enum ServiceSettingGroup: SettingGroup {
             do throws(DefinitionError) {
                 definition = try InstanceDefinition(scope.service, at: value)
             } catch {
-                throw SettingError("\(value.quoted) \(error.predicate)")
+                throw SettingError(quoting: "\(value.quoted) \(error.predicate)")
             }
             definition.id =
                 scope.id ?? (counts[scope] == 1 ? .standard : id(of: definition.address))
             let full = InstanceScope(service: scope.service, id: definition.id)
             guard seen.insert(full).inserted else {
-                throw SettingError("the instance \(full) is given twice; remove one")
+                throw SettingError("the instance \(full) is given twice", nextStep: "remove one")
             }
             return definition
         }
@@ -128,8 +129,8 @@ enum ServiceSettingGroup: SettingGroup {
         try PlainText.items(texts).map { text throws(SettingError) in
             guard let rule = RegistrationRule(text) else {
                 throw SettingError(
-                    "\(text.quoted) is neither a network nor the ports of a service; write it like "
-                        + "127.0.0.1/32 or shop=127.0.0.1:20000-20999"
+                    "\(text.quoted) is neither a network nor the ports of a service",
+                    nextStep: "write it like 127.0.0.1/32 or shop=127.0.0.1:20000-20999"
                 )
             }
             return rule
@@ -139,7 +140,10 @@ enum ServiceSettingGroup: SettingGroup {
     private static func domains(_ texts: [String]) throws(SettingError) -> [String] {
         try PlainText.items(texts).map { text throws(SettingError) in
             guard HostName.isValid(text), !text.hasPrefix(".") else {
-                throw SettingError("\(text.quoted) is not a domain; write it like apps.example.com")
+                throw SettingError(
+                    "\(text.quoted) is not a domain",
+                    nextStep: "write it like apps.example.com"
+                )
             }
             return HostName.canonical(text)
         }
@@ -171,39 +175,49 @@ extension Configuration {
 
     /// Refuses wrong options, and services that other nodes could not use.
     func checkServices() throws(StartFailure) {
-        func refuse(_ name: String, _ sentence: String) -> StartFailure {
-            StartFailure(SettingError(sentence), at: given.origin(of: [name]))
-        }
         do {
             try serviceOptions.check(against: services.definitions)
         } catch {
-            throw refuse(error.option.settingName, error.sentence)
+            throw refusal(of: [error.option.settingName], quoting: error.sentence)
         }
         if let reason = ServiceRuleText.mistake(in: services) {
-            throw refuse(ServiceRuleText.setting, reason)
+            throw refusal(of: [ServiceRuleText.setting], quoting: reason)
         }
-        if let reason = forwardMistake { throw refuse("forward", reason) }
+        if let reason = forwardMistake { throw refusal(of: ["forward"], quoting: reason) }
         if !node.lanes, !services.registrable.isEmpty {
-            throw refuse("service-register", "instances need lanes; leave out --no-lanes")
+            throw refusal(
+                of: ["service-register"],
+                "instances need lanes",
+                nextStep: "leave out --no-lanes"
+            )
         }
         if !node.lanes,
             services.definitions.contains(where: \.speaksHTTP) || !services.rules.isEmpty
         {
-            throw refuse("service", "requests reach a service over lanes; leave out --no-lanes")
+            throw refusal(
+                of: ["service"],
+                "requests reach a service over lanes",
+                nextStep: "leave out --no-lanes"
+            )
         }
         if proxyAddress == nil, !gateway.serviceDomains.isEmpty {
-            throw refuse("service-domain", "works only with --proxy-listen; add that")
+            throw refusal(
+                of: ["service-domain"],
+                "works only with --proxy-listen",
+                nextStep: "add that"
+            )
         }
         if let excess = serviceSettings.initialTag?.excess(hasLanes: node.lanes) {
-            throw refuse("service", excess.reason)
+            throw refusal(of: ["service"], quoting: excess.reason)
         }
         let missing = announcedMetadata.count - TagMetadata.limitBytes
         guard missing > 0, !services.definitions.isEmpty else { return }
-        throw refuse(
-            "service",
+        throw refusal(
+            of: ["service"],
             "the services and the tags need \(missing) more "
                 + "\(missing == 1 ? "byte" : "bytes") than the \(TagMetadata.limitBytes) that a "
-                + "member has; use fewer or shorter \(node.lanes ? "" : "names or ")tags"
+                + "member has",
+            nextStep: "use fewer or shorter \(node.lanes ? "" : "names or ")tags"
         )
     }
 }

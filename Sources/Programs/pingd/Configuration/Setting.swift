@@ -208,7 +208,11 @@ extension SettingKind<Bool> {
                 switch text.lowercased() {
                 case "true", "yes", "on", "1": return meaning
                 case "false", "no", "off", "0": return !meaning
-                default: throw SettingError("\(text.quoted) must be true or false")
+                default:
+                    throw SettingError(
+                        "\(text.quoted) is not a switch",
+                        nextStep: "write true or false"
+                    )
                 }
             },
             text: { "\($0 == meaning)" }
@@ -221,8 +225,8 @@ extension SettingKind where Value: FixedWidthInteger {
         value("n") { text throws(SettingError) in
             guard let number = Int(text), range.contains(number) else {
                 throw SettingError(
-                    "\(text.quoted) is not valid; use a number from \(range.lowerBound) to "
-                        + "\(range.upperBound)"
+                    "\(text.quoted) is not valid",
+                    nextStep: "use a number from \(range.lowerBound) to \(range.upperBound)"
                 )
             }
             return Value(clamping: number)
@@ -235,7 +239,10 @@ extension SettingKind where Value: FixedWidthInteger {
             guard let bytes = TypedSize.read(text), range.contains(bytes) else {
                 let bounds = "a number from \(range.lowerBound) to \(range.upperBound)"
                 let bytes = range.upperBound == .max ? "a number of bytes" : bounds
-                throw SettingError("\(text.quoted) is not valid; use \(bytes), or a size like 4KiB")
+                throw SettingError(
+                    "\(text.quoted) is not valid",
+                    nextStep: "use \(bytes), or a size like 4KiB"
+                )
             }
             return Value(clamping: bytes)
         }
@@ -245,7 +252,10 @@ extension SettingKind where Value: FixedWidthInteger {
     static var count: Self {
         value("n") { text throws(SettingError) in
             guard let number = Value(text), number >= 0 else {
-                throw SettingError("\(text.quoted) is not valid; use a whole number like 3")
+                throw SettingError(
+                    "\(text.quoted) is not valid",
+                    nextStep: "use a whole number like 3"
+                )
             }
             return number
         }
@@ -262,13 +272,14 @@ extension SettingKind<Duration> {
             { text throws(SettingError) in
                 guard let duration = TypedDuration.read(text) else {
                     throw SettingError(
-                        "\(text.quoted) is not a duration; write one like 500ms, 3s, 2m or 1h"
+                        "\(text.quoted) is not a duration",
+                        nextStep: "write one like 500ms, 3s, 2m or 1h"
                     )
                 }
                 guard range.contains(duration) else {
                     throw SettingError(
-                        "\(text.quoted) is out of range; "
-                            + "use \(range.lowerBound.text) to \(range.upperBound.text)"
+                        "\(text.quoted) is out of range",
+                        nextStep: "use \(range.lowerBound.text) to \(range.upperBound.text)"
                     )
                 }
                 return duration

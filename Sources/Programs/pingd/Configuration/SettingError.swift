@@ -6,24 +6,36 @@ import Terminal
 /// What is wrong with a setting's value.
 struct SettingError: Error, Equatable {
     /// What is wrong and what to write instead; it follows the setting's place and a colon.
-    let sentence: String
+    let text: FailureText
     /// Whether the file or socket that the value names is wrong, not the value.
     let isOfTarget: Bool
 
-    init(_ sentence: String, ofTarget: Bool = false) {
-        self.sentence = sentence
+    init(_ text: FailureText, ofTarget: Bool = false) {
+        self.text = text
         isOfTarget = ofTarget
     }
+
+    init(_ problem: String, nextStep: String, ofTarget: Bool = false) {
+        self.init(FailureText(problem, nextStep: nextStep), ofTarget: ofTarget)
+    }
+
+    /// Passes on the sentence of another error, which contains the next step.
+    init(quoting sentence: String, ofTarget: Bool = false) {
+        self.init(FailureText(quoting: sentence), ofTarget: ofTarget)
+    }
+
+    var sentence: String { text.sentence }
 }
 
 extension SettingError {
-    static let empty = SettingError("is empty; give a value or leave it out")
+    static let empty = SettingError("is empty", nextStep: "give a value or leave it out")
     static let notUTF8 = SettingError(
-        "is not UTF-8; check the encoding of the terminal or the script that it comes from"
+        "is not UTF-8",
+        nextStep: "check the encoding of the terminal or the script that it comes from"
     )
 
     static func tooLong(_ text: String, limit: Int) -> SettingError {
-        SettingError("is \(text.utf8.count) bytes long; the limit is \(limit)")
+        SettingError("is \(text.utf8.count) bytes long", nextStep: "the limit is \(limit)")
     }
 
     static func notAChoice<Choice: RawRepresentable<String> & CaseIterable>(
@@ -31,22 +43,19 @@ extension SettingError {
         of choices: Choice.Type
     ) -> SettingError {
         let names = choices.allCases.map(\.rawValue).joined(separator: ", ")
-        return SettingError("\(text.quoted) is unknown; use \(names)")
+        return SettingError("\(text.quoted) is unknown", nextStep: "use \(names)")
     }
 
     static func notAPort(_ text: some StringProtocol) -> SettingError {
-        SettingError("\(text.quoted) is not a port; use 0 to 65535")
+        SettingError("\(text.quoted) is not a port", nextStep: "use 0 to 65535")
     }
 
     /// For what people copy from a browser: `http://127.0.0.1:8946`.
     static func notAnAddress(url: String, like example: AddressText) -> SettingError {
         SettingError(
-            "\(url.quoted) is a URL; write host:port alone, like 127.0.0.1:\(example.port)"
+            "\(url.quoted) is a URL",
+            nextStep: "write host:port alone, like 127.0.0.1:\(example.port)"
         )
-    }
-
-    static func unwritableFile(path: String, errno: Int32) -> SettingError {
-        SettingError("cannot write \(path): \(SystemText.of(errno))", ofTarget: true)
     }
 }
 

@@ -13,12 +13,13 @@ enum SiteOptions {
             let (source, target) = try pair(text, like: "www.example.com=example.com")
             guard let redirect = HostRedirect(target) else {
                 throw SettingError(
-                    "\(target.quoted) is not a target; write it like example.com or "
+                    "\(target.quoted) is not a target",
+                    nextStep: "write it like example.com or "
                         + "https://example.com:8443, without a path"
                 )
             }
             guard redirects.updateValue(redirect, forKey: try host(source)) == nil else {
-                throw SettingError("\(source.quoted) is redirected twice; remove one")
+                throw SettingError("\(source.quoted) is redirected twice", nextStep: "remove one")
             }
         }
         return redirects
@@ -36,14 +37,14 @@ enum SiteOptions {
             let names: [String] = place.parts(separatedBy: "/", atMost: 2)
             guard let occasion = names.last.flatMap(ErrorPages.Occasion.init) else {
                 throw SettingError(
-                    "\(place.quoted) has no page; use 502, 503, 504 or maintenance, or write it "
-                        + "like example.com/503"
+                    "\(place.quoted) has no page",
+                    nextStep: "use 502, 503, 504 or maintenance, or write it like example.com/503"
                 )
             }
             let site: String? = names.count == 2 ? try host(names[0]) : nil
             let page: ErrorPages.Page = try page(at: path)
             guard pages.byHost[site, default: [:]].updateValue(page, forKey: occasion) == nil else {
-                throw SettingError("\(place.quoted) has two pages; remove one")
+                throw SettingError("\(place.quoted) has two pages", nextStep: "remove one")
             }
         }
         return pages
@@ -54,13 +55,16 @@ enum SiteOptions {
         for text in try PlainText.items(texts) {
             let (scope, word) = try InstanceScope.pair(text, like: "web=cookie")
             guard scope.id == nil else {
-                throw SettingError("it holds for all instances; write \(scope.service)=\(word)")
+                throw SettingError(
+                    "it holds for all instances",
+                    nextStep: "write \(scope.service)=\(word)"
+                )
             }
             guard let kind = Stickiness(rawValue: word.lowercased()) else {
                 throw .notAChoice(word, of: Stickiness.self)
             }
             guard services.updateValue(kind, forKey: scope.service) == nil else {
-                throw SettingError("\(scope.service) is given twice; remove one")
+                throw SettingError("\(scope.service) is given twice", nextStep: "remove one")
             }
         }
         return services
@@ -71,7 +75,7 @@ enum SiteOptions {
     {
         let sides: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
         guard sides.count == 2, !sides.contains("") else {
-            throw SettingError("\(text.quoted) is not valid; write it like \(example)")
+            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
         }
         return (sides[0], sides[1])
     }
@@ -79,15 +83,17 @@ enum SiteOptions {
     private static func host(_ text: String) throws(SettingError) -> String {
         guard let host = Publication.host(text) else {
             throw SettingError(
-                "\(text.quoted) is not a host; write it like example.com, in ASCII and without "
-                    + "http://, port and path"
+                "\(text.quoted) is not a host",
+                nextStep: "write it like example.com, in ASCII and without http://, port and path"
             )
         }
         return host
     }
 
     private static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
-        func refusal(_ sentence: String) -> SettingError { SettingError(sentence, ofTarget: true) }
+        func refusal(_ problem: String, nextStep: String) -> SettingError {
+            SettingError(problem, nextStep: nextStep, ofTarget: true)
+        }
         let limit: Int = ErrorPages.Page.limit
         let bytes: [UInt8]
         do {
@@ -95,14 +101,19 @@ enum SiteOptions {
         } catch {
             switch error {
             case .unreadable(let errno):
-                throw refusal("cannot read \(path): \(SystemText.of(errno))")
+                throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
             case .tooLarge:
-                throw refusal("\(path) is larger than \(limit / 1_024) KiB; use a smaller page")
+                throw refusal(
+                    "\(path) is larger than \(limit / 1_024) KiB",
+                    nextStep: "use a smaller page"
+                )
             }
         }
-        guard !bytes.isEmpty else { throw refusal("\(path) is empty; write the page into it") }
+        guard !bytes.isEmpty else {
+            throw refusal("\(path) is empty", nextStep: "write the page into it")
+        }
         if let line = SavedText.invalidLine(bytes) {
-            throw refusal("\(path):\(line): not UTF-8; save the file in UTF-8")
+            throw refusal("\(path):\(line): not UTF-8", nextStep: "save the file in UTF-8")
         }
         return ErrorPages.Page(bytes, path: path)
     }
@@ -111,18 +122,19 @@ enum SiteOptions {
 extension Configuration {
     /// Refuses redirects without an end, and options that would have no effect.
     func checkSiteOptions() throws(StartFailure) {
-        func refusal(_ name: String, _ sentence: String) -> StartFailure {
-            StartFailure(SettingError(sentence), at: given.origin(of: [name]))
-        }
         if let cycle = published.redirectCycle {
             throw refusal(
-                "public-redirect",
-                "\(cycle[0]) is redirected in a circle (\(cycle.joined(separator: " to "))); "
-                    + "use a target that is not redirected"
+                of: ["public-redirect"],
+                "\(cycle[0]) is redirected in a circle (\(cycle.joined(separator: " to ")))",
+                nextStep: "use a target that is not redirected"
             )
         }
         if let both = published.publications.first(where: { published.redirects[$0.host] != nil }) {
-            throw refusal("public-redirect", "\(both.host) is also published; remove one")
+            throw refusal(
+                of: ["public-redirect"],
+                "\(both.host) is also published",
+                nextStep: "remove one"
+            )
         }
         let hosts: [(setting: String, hosts: [String])] = [
             ("public-maintenance", Array(published.maintenance)),
@@ -132,21 +144,26 @@ extension Configuration {
             guard let host = hosts.filter({ published.publishedName(of: $0) == nil }).min() else {
                 continue
             }
-            throw refusal(setting, "\(host) is not published; use a host of --publish")
+            throw refusal(
+                of: [setting],
+                "\(host) is not published",
+                nextStep: "use a host of --publish"
+            )
         }
         for (service, kind) in published.stickiness.sorted(by: { $0.key < $1.key })
         where !published.publications.contains(where: { $0.service == service }) {
             guard forwards.contains(where: { $0.service == service }) else {
                 throw refusal(
-                    "service-sticky",
-                    "this node neither publishes nor forwards \(service); give the setting to "
-                        + "the nodes that do"
+                    of: ["service-sticky"],
+                    "this node neither publishes nor forwards \(service)",
+                    nextStep: "give the setting to the nodes that do"
                 )
             }
             guard kind == .address else {
                 throw refusal(
-                    "service-sticky",
-                    "a forward has no cookies; write \(service)=address"
+                    of: ["service-sticky"],
+                    "a forward has no cookies",
+                    nextStep: "write \(service)=address"
                 )
             }
         }

@@ -55,11 +55,11 @@ enum StartCheck {
             }
         }
         if let path = configuration.newKeyring, let code = ListenCheck.failureOfFolder(path) {
-            let error = SettingError.unwritableFile(path: path, errno: code)
-            throw .configuration("\(error.sentence) (--keyring)")
+            let error = SettingError(.unwritable(path, errno: code), ofTarget: true)
+            throw .configuration(quoting: "\(error.sentence) (--keyring)")
         }
         if let problem = configuration.certificateProblems.first {
-            throw .configuration("\(problem) (--public-cert)")
+            throw .configuration(quoting: "\(problem) (--public-cert)")
         }
         try AccessLogFile.check(configuration.accessLog)
         return remarks

@@ -48,10 +48,11 @@ extension CertificateFile {
         } catch {
             switch error {
             case .unreadable(let errno):
-                throw SettingError("cannot read \(path): \(SystemText.of(errno))", ofTarget: true)
+                throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
             case .tooLarge:
                 throw SettingError(
-                    "\(path) is larger than \(limitBytes) bytes; use another file",
+                    "\(path) is larger than \(limitBytes) bytes",
+                    nextStep: "use another file",
                     ofTarget: true
                 )
             }
@@ -101,7 +102,7 @@ extension Configuration {
             }
         } else if tls.key != nil || tls.clientAuthorities != nil {
             throw StartFailure(
-                SettingError("a certificate is missing; give one with --http-tls-cert"),
+                SettingError("a certificate is missing", nextStep: "give one with --http-tls-cert"),
                 at: given.origin(of: ["http-tls-key", "http-tls-client-ca"])
             )
         }
@@ -113,7 +114,8 @@ extension Configuration {
             guard upstreamAuthorities == nil else {
                 throw StartFailure(
                     SettingError(
-                        "works only with an application that uses TLS; write --upstream https://…"
+                        "works only with an application that uses TLS",
+                        nextStep: "write --upstream https://…"
                     ),
                     at: given.origin(of: ["upstream-ca"])
                 )
@@ -129,7 +131,7 @@ extension Configuration {
 
     private func refusal(_ error: CertificateError, of name: String) -> StartFailure {
         StartFailure(
-            SettingError(error.description, ofTarget: true),
+            SettingError(quoting: error.description, ofTarget: true),
             at: given.origin(of: [name])
         )
     }
@@ -138,8 +140,8 @@ extension Configuration {
     func checkReloadOfTLS(from former: Configuration) throws(StartFailure) {
         guard tls.clientAuthorities == nil, former.tls.clientAuthorities != nil else { return }
         throw .configuration(
-            "http-tls-client-ca is no longer set; to allow clients without a certificate, restart "
-                + "pingd"
+            "http-tls-client-ca is no longer set",
+            nextStep: "to allow clients without a certificate, restart pingd"
         )
     }
 }

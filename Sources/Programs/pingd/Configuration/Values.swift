@@ -40,7 +40,8 @@ struct AddressText: Equatable, Sendable {
         let port = parts.port
         guard host.hasPrefix("[") || !host.contains(":") else {
             throw SettingError(
-                "\(text.quoted) is ambiguous; put the IPv6 address in brackets, like [::1]:7946"
+                "\(text.quoted) is ambiguous",
+                nextStep: "put the IPv6 address in brackets, like [::1]:7946"
             )
         }
         switch host {
@@ -50,8 +51,8 @@ struct AddressText: Equatable, Sendable {
             guard let literal = Self.literal(host) else {
                 let usual = standard.port == 0 ? Self.gossip.port : standard.port
                 throw SettingError(
-                    "\(text.quoted) is not an IP address with a port; "
-                        + "write it like 127.0.0.1:\(usual) or [::1]:\(usual)"
+                    "\(text.quoted) is not an IP address with a port",
+                    nextStep: "write it like 127.0.0.1:\(usual) or [::1]:\(usual)"
                 )
             }
             address = literal
@@ -70,8 +71,8 @@ struct AddressText: Equatable, Sendable {
         let address = try AddressText(text, standard: AddressText(address: "0.0.0.0", port: 0))
         guard !address.isUnspecified else {
             throw SettingError(
-                "\(text.quoted) is not an address that other members can reach; use one of this "
-                    + "machine"
+                "\(text.quoted) is not an address that other members can reach",
+                nextStep: "use one of this machine"
             )
         }
         return address
@@ -222,7 +223,8 @@ enum JoinText {
             !AddressText.isPort(host)
         else {
             throw SettingError(
-                "\(text.quoted) is not a node to join; write it like host, host:7946 or [::1]:7946"
+                "\(text.quoted) is not a node to join",
+                nextStep: "write it like host, host:7946 or [::1]:7946"
             )
         }
         if let port, try AddressText.port(port) == 0 { throw .notAPort(port) }
@@ -237,7 +239,7 @@ enum PlainText {
         guard !text.isEmpty else { throw .empty }
         guard text.utf8.count <= limitBytes else { throw .tooLong(text, limit: limitBytes) }
         guard !text.unicodeScalars.contains(where: PrintableText.isUnsafe) else {
-            throw SettingError("contains a control character; use printable ones")
+            throw SettingError("contains a control character", nextStep: "use printable ones")
         }
         return text
     }
@@ -277,15 +279,18 @@ enum TagMetadata {
         for pair in pairs {
             let parts = pair.parts(separatedBy: "=", atMost: 2)
             guard parts.count == 2, !parts[0].isEmpty else {
-                throw SettingError("\(pair.quoted) is not a tag; write KEY=VALUE")
+                throw SettingError("\(pair.quoted) is not a tag", nextStep: "write KEY=VALUE")
             }
             let key = parts[0]
             let value = parts[1]
             guard !NodeAdvertisement.reservedKeys.contains(key) else {
-                throw SettingError("the tag \(key.quoted) is pingd's own; choose another")
+                throw SettingError(
+                    "the tag \(key.quoted) is pingd's own",
+                    nextStep: "choose another"
+                )
             }
             guard tags.updateValue(value, forKey: key) == nil else {
-                throw SettingError("the tag \(key.quoted) is given twice; remove one")
+                throw SettingError("the tag \(key.quoted) is given twice", nextStep: "remove one")
             }
         }
         let encoder = JSONEncoder()

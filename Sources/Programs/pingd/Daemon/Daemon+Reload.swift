@@ -158,7 +158,7 @@ extension Daemon {
         let tags: [UInt8]? = next.tags == current.tags ? nil : next.tags
         let services: ServiceSettings = next.serviceSettings(runningAs: current)
         guard let reason = gateway.refusal(ofTags: tags, beside: services) else { return }
-        throw .configuration("meta: \(reason)")
+        throw .configuration(quoting: "meta: \(reason)")
     }
 
     /// Updates the gateway, which keeps its address: that address must not become open to all.

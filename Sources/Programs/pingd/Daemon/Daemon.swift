@@ -8,7 +8,6 @@ import Glibc
 import Journal
 import Logging
 import Memberlist
-import PrometheusText
 import Reactor
 import TLS
 
@@ -96,10 +95,9 @@ struct Daemon: Sendable {
         parts.formerMembers = try await formerMembers(in: journal)
         parts.pingPong = configuration.pingPong
         parts.pingPong?.transcript = transcript
-        var settings = configuration.nodeSettings
-        settings.metricsFactory = parts.metrics
+        let settings = configuration.nodeSettings
         let (node, core) = try await awaitingAddress {
-            [settings, parts] () async throws(StartFailure) in
+            [parts] () async throws(StartFailure) in
             do throws(NodeStartError) {
                 return try await Node.start(settings, logger: logger) { node in
                     GatewayCore(
@@ -200,7 +198,7 @@ struct Daemon: Sendable {
             do throws(SettingError) {
                 try KeyringFile.write(configuration.keys, path: path)
             } catch {
-                throw .configuration("\(error.sentence) (--keyring)")
+                throw .configuration(quoting: "\(error.sentence) (--keyring)")
             }
             logger.notice("the keyring was created", metadata: ["file": "\(path)"])
         } else if let key = configuration.key, key != configuration.keys.first {

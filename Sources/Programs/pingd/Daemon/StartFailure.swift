@@ -3,6 +3,7 @@
 import GatewayRequests
 import Journal
 import Memberlist
+import Terminal
 
 /// Why pingd does not start, or ends without having done what it was started for.
 struct StartFailure: Error, Equatable {
@@ -12,8 +13,32 @@ struct StartFailure: Error, Equatable {
     /// Whether this machine has no such address, which it may still get.
     var lacksAddress = false
 
-    static func configuration(_ sentence: String) -> StartFailure {
+    static func configuration(_ problem: String, nextStep: String) -> StartFailure {
+        configuration(quoting: FailureText(problem, nextStep: nextStep).sentence)
+    }
+
+    /// Passes on the sentence of another error, which contains the next step.
+    static func configuration(quoting sentence: String) -> StartFailure {
         StartFailure(sentence: sentence, exitStatus: .configuration)
+    }
+}
+
+/// Refusals of settings that are wrong only together; they name the first that was given.
+extension Configuration {
+    func refusal(of names: [String], _ problem: String, nextStep: String, ofTarget: Bool = false)
+        -> StartFailure
+    {
+        let error = SettingError(problem, nextStep: nextStep, ofTarget: ofTarget)
+        return StartFailure(error, at: given.origin(of: names))
+    }
+
+    func refusal(of names: [String], quoting sentence: String, ofTarget: Bool = false)
+        -> StartFailure
+    {
+        StartFailure(
+            SettingError(quoting: sentence, ofTarget: ofTarget),
+            at: given.origin(of: names)
+        )
     }
 }
 

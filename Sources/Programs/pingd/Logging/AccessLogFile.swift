@@ -58,8 +58,8 @@ final class AccessLogFile: Sendable {
     }
 
     private static func refusal(_ path: String, _ code: Int32) -> StartFailure {
-        let error: SettingError = .unwritableFile(path: path, errno: code)
-        return .configuration("\(error.sentence) (--access-log)")
+        let text = FailureText.unwritable(path, errno: code)
+        return .configuration(quoting: "\(text.sentence) (--access-log)")
     }
 
     /// Writes some of the lines, and returns their bytes; 0 if a pipe has stayed full for a second.

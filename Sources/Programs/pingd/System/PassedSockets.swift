@@ -48,8 +48,8 @@ struct PassedSockets: Equatable, Sendable {
         guard let socket = found.first, found.count == 1 else {
             let names = all.map(\.name).joined(separator: ", ")
             throw SettingError(
-                "systemd must pass one socket called \(name.quoted) (FileDescriptorName=); "
-                    + "it passed \(all.isEmpty ? "none" : names)",
+                "systemd passed \(all.isEmpty ? "no socket" : names)",
+                nextStep: "make it pass one socket called \(name.quoted) (FileDescriptorName=)",
                 ofTarget: true
             )
         }
@@ -84,8 +84,8 @@ enum ListenCheck {
         case .unix(let path):
             guard let code = failureOfFolder(path) else { return }
             throw .configuration(
-                "the \(role.name) cannot listen on unix:\(path): \(SystemText.of(code)); use "
-                    + "another path (\(role.flag))"
+                "the \(role.name) cannot listen on unix:\(path): \(SystemText.of(code))",
+                nextStep: "use another path (\(role.flag))"
             )
         }
         throw StartFailure(role.own(error))

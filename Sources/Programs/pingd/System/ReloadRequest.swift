@@ -49,7 +49,7 @@ struct ReloadRequest: Equatable, Sendable {
                 info._sifields._rt.si_pid == process
             else { continue }
             guard info._sifields._rt.si_sigval.sival_int != reloaded else { return }
-            throw .configuration("the reload failed; see the node's log for the reason")
+            throw .configuration("the reload failed", nextStep: "see the node's log for the reason")
         }
         throw StartFailure(
             sentence: "process \(process) has not answered within \(timeoutSeconds) s; see its "

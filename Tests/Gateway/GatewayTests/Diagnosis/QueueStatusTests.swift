@@ -159,7 +159,9 @@ import Testing
             return queue
         }
         var writer = ExpositionWriter(capacity: 1_024)
-        QueueMetrics(name: "a", queues: queues, holders: nil).write(to: &writer)
+        let metrics = QueueMetrics(name: "a", queues: queues, holders: nil)
+        metrics.write(to: &writer)
+        #expect(metrics.omitted == 1)
         let lines = String(decoding: writer.bytes, as: UTF8.self).split(separator: "\n")
         #expect(lines.contains("pingd_job_queues 1001"))
         #expect(lines.contains(#"pingd_job_queue_bytes{queue="q1"} 1"#))

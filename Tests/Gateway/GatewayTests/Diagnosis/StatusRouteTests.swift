@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import LinkDiagnosis
+import MessageBuffers
 import Messaging
 import Synchronization
 import TestNodes

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Messaging
+
 /// A received message.
 package struct InboxMessage: Equatable, Sendable {
     private struct Fields: Equatable, Sendable {

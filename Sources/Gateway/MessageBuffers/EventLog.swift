@@ -2,6 +2,7 @@
 
 import BoundedCollections
 import DequeModule
+import Messaging
 
 /// The latest events, rendered once for all readers and numbered without gaps.
 ///

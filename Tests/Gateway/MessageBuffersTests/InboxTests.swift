@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Messaging
 import TestSupport
 import Testing
 
-@testable import Messaging
+@testable import MessageBuffers
 
 @Suite(.scoped) struct InboxTests {
     private static func message(_ text: String, topic: String? = nil) -> InboxMessage {

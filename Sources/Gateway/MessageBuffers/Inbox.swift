@@ -2,6 +2,7 @@
 
 import BoundedCollections
 import DequeModule
+import Messaging
 
 /// The latest messages that this node has received, numbered without gaps.
 ///

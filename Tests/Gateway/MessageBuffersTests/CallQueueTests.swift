@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import MessageBuffers
 import Messaging
 import TestSupport
 import Testing

@@ -3,7 +3,7 @@
 import TestSupport
 import Testing
 
-@testable import Messaging
+@testable import MessageBuffers
 
 @Suite(.scoped) struct EventLogTests {
     private func log(

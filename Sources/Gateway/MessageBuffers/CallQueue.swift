@@ -2,6 +2,7 @@
 
 import DequeModule
 package import Determinism
+package import Messaging
 
 /// A queue of calls that workers lease and answer.
 ///
