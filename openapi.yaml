@@ -4004,7 +4004,9 @@ paths:
     get:
       operationId: previewLeave
       summary: The messages and jobs that a leave would strand
-      description: It changes nothing, and needs the permission `operate`, as the leave does.
+      description: |
+        It changes nothing, and needs the permission `operate`, as the leave does. It counts the jobs
+        that get no second copy within a second.
       tags: [cluster]
       responses:
         '200':
@@ -6306,6 +6308,9 @@ components:
           type: array
           description: The nodes that have not told what waits there.
           items: { type: string }
+        mayHaveJobs:
+          type: boolean
+          description: Whether the member has died or stopped without handing its jobs over.
 
     ForgetPreviewOutbox:
       type: object

@@ -38,6 +38,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
 
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
+    case stickinessDiffers = "stickiness-differs"
     case serviceCrashing = "service-crashing"
     case serviceHanging = "service-hanging"
     case instanceFailing = "instance-failing"
@@ -216,7 +217,7 @@ extension FindingCode {
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .serviceMissing: Row(.error)
-        case .serviceCrashing, .serviceHanging: Row(.warning)
+        case .serviceCrashing, .serviceHanging, .stickinessDiffers: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -41,6 +41,8 @@ package struct ForgetPreviewBody: APIBody {
     package var outboxes: [Outbox]
     /// The nodes that have not told what waits there, sorted by name.
     package var notKnown: [String]
+    /// Whether the member has died or stopped without handing its jobs over.
+    package var mayHaveJobs: Bool?
 
     package init(name: String, listed: Bool, outboxes: [Outbox], notKnown: [String]) {
         self.name = name

@@ -82,9 +82,37 @@ import Testing
         let drained = try node.run("queues drain", exitingWith: 2)
         #expect(drained.errors.contains("no other member has 3 jobs"))
         #expect(try node.run("queues resume").output == "resumed; this node's disk has 3 jobs\n")
-        for leave in ["leave --dry-run", "leave --yes"] {
-            #expect(try node.run(leave).errors.contains("only this node's disk has 3 jobs"))
+        for (leave, status) in [("leave --dry-run", Int32(0)), ("leave --yes", 2)] {
+            let errors = try node.run(leave, exitingWith: status).errors
+            #expect(errors.contains("only this node's disk has 3 jobs"))
         }
+    }
+
+    @Test func `a holder that is listed but takes no copy gives a leave no all-clear`() throws {
+        let nodes = try NodeProcess.holders(2)
+        nodes[1].program.send(signal: SIGSTOP)
+        try nodes[0].add(3)
+        let errors = try nodes[0].run("leave --dry-run").errors
+        #expect(errors.contains("only this node's disk has 3 jobs"), "\(errors)")
+    }
+
+    @Test(arguments: ["SIGTERM", "leave"])
+    func `the only holder tells the others that it ends with jobs`(ending: String) throws {
+        let holder = try NodeProcess.holder("one")
+        let front = try NodeProcess("front", ["--join", holder.address])
+        for node in [holder, front] { try node.wait(forMembers: 2) }
+        try holder.add(3)
+        if ending == "leave" {
+            try holder.run("leave --yes", exitingWith: 2)
+        } else {
+            holder.program.send(signal: SIGTERM)
+        }
+        try holder.program.waitForExit()
+        try eventually { try front.ask("GET /members/one").body.contains(#""state":"left""#) }
+        #expect(try front.queue().notKnown == ["one"])
+        #expect(try front.run("status", exitingWith: 1).output.contains("holder-away"))
+        let forget = try front.run("forget --dry-run one").errors
+        #expect(forget.contains("one has not handed its jobs over"))
     }
 
     @Test func `dead letters are listed, retried and discarded`() throws {

@@ -70,6 +70,30 @@ import Testing
         return [first, second]
     }
 
+    @Test(arguments: ["", "service-sticky: {web: address}"])
+    func `gateways that differ are a warning at each, until a reload`(setting: String) throws {
+        let site = ["--publish", "shop.test=web", "--service", "web=\(try instance("a").url)"]
+        let first = try NodeProcess(
+            "first",
+            site + ["--public-listen", gateways[0], "--service-sticky", "web=cookie"]
+        )
+        let file = Temporary.path()
+        try setting.write(toFile: file, atomically: true, encoding: .utf8)
+        let second = try NodeProcess(
+            "second",
+            site + ["--public-listen", gateways[1], "--join", first.address, "--config", file]
+        )
+        func warned() throws -> Int {
+            try [first, second].count {
+                try $0.ask("GET /status").body.contains("stickiness-differs")
+            }
+        }
+        try eventually { try warned() == 2 }
+        try "service-sticky: {web: cookie}".write(toFile: file, atomically: true, encoding: .utf8)
+        second.program.send(signal: SIGHUP)
+        try eventually { try warned() == 0 }
+    }
+
     private func wait(forHealthy count: Int, at node: NodeProcess) throws {
         try eventually("\(count) instances") {
             try node.ask("GET /services/web").body.ranges(of: #":"healthy""#).count == count

@@ -128,13 +128,16 @@ package final class MetadataEditor: Sendable {
     }
 
     /// Changes the metadata; `completion` runs when the cluster has been told, or with the failure.
+    ///
+    /// - `untilLeft`: also while the node finishes its calls before a leave.
     package func change(
         timeout: Duration,
+        untilLeft: Bool = false,
         _ change: (OwnMetadata) throws(Problem) -> OwnMetadata,
         completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void
     ) throws(Problem) {
         try metadata.withLock { present throws(Problem) in
-            guard !access.node.readiness.isLeaving else { throw .leaving }
+            guard untilLeft || !access.node.readiness.isLeaving else { throw .leaving }
             let previous = present ?? initial
             let next = try change(previous)
             present = next

@@ -91,6 +91,8 @@ struct MemberMetadata {
 
     var certificates: String? { members.first { $0.isCalled(CertificateTag.name) }?.value.string }
 
+    var stickiness: String? { members.first { $0.isCalled(StickyTag.name) }?.value.string }
+
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
         members.compactMap { member in member.value.text.map { (member.key, $0) } }
@@ -123,8 +125,10 @@ package struct OwnMetadata: Equatable, Sendable {
     package var services: ServiceSummary?
     /// Is left out if the other tags leave no room, because earlier releases gave them that room.
     package var jobs: JobTag?
-    /// Is the first to be left out; other members then ask this node for its findings.
+    /// If it has no room, other members ask this node for its findings.
     package var findings: FindingTag?
+    /// Is the first to be left out.
+    package var stickiness: StickyTag?
     /// The value of `CertificateTag`.
     private var certificates: String?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
@@ -183,6 +187,7 @@ package struct OwnMetadata: Equatable, Sendable {
     /// The same without the tags that have no room.
     private var announceable: OwnMetadata {
         var metadata = self
+        if metadata.leastBytes > roomBytes { metadata.stickiness = nil }
         if metadata.leastBytes > roomBytes { metadata.findings = nil }
         if metadata.leastBytes > roomBytes { metadata.jobs = nil }
         return metadata
@@ -198,6 +203,9 @@ package struct OwnMetadata: Equatable, Sendable {
         }
         if let findings {
             members.append(JSONTree.Member(key: FindingTag.name, value: .string(findings.value)))
+        }
+        if let stickiness {
+            members.append(JSONTree.Member(key: StickyTag.name, value: .string(stickiness.value)))
         }
         if let certificates {
             members.append(JSONTree.Member(key: CertificateTag.name, value: .string(certificates)))
@@ -285,7 +293,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
     package static let reservedKeys: [String] = [
-        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name,
+        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name, StickyTag.name,
     ]
 
     let hasLanes: Bool

@@ -117,6 +117,7 @@ struct SelfExamination: Sendable {
             ($0.time, $0.waited, $0.abandoned, $0.isCertain)
         }
         figures.expectations = expected.all
+        figures.stickiness = expected.stickiness.facts
         figures.traffic.standbys = services.failingStandbys
         figures.lacksRoomForJobTag = queues.lacksRoomForTag
         async let ownQueues = queues.watch.ownQueues()

@@ -5,6 +5,7 @@ import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
+import GatewayTraffic
 package import Memberlist
 import PrometheusText
 import Reactor
@@ -57,6 +58,7 @@ package final class OwnFindings: Sendable {
             state.shared = SharedFindings(state.findings, of: found.node, alive: names, at: now)
             let tag = FindingTag(state.shared, toldBy: found.report.name)
             announce(tag, among: found.roster.members.count, &state)
+            announceStickiness()
         }
         return found
     }
@@ -87,6 +89,18 @@ package final class OwnFindings: Sendable {
         try? editor.change(timeout: .seconds(1)) { present in
             var next = present
             next.findings = tag
+            return next
+        } completion: { _, _ in
+        }
+    }
+
+    /// Lets the other gateways examine themselves against this one.
+    private func announceStickiness() {
+        let tag: StickyTag? = examination.expected.stickiness.ownTag
+        guard editor.present.stickiness != tag else { return }
+        try? editor.change(timeout: .seconds(1)) { present in
+            var next = present
+            next.stickiness = tag
             return next
         } completion: { _, _ in
         }

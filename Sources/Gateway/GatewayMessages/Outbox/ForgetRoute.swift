@@ -69,14 +69,17 @@ package struct ForgetRoute: Sendable {
                     kept: part.kept
                 )
             }
-            return Response(
-                json: ForgetPreviewBody(
-                    name: name,
-                    listed: snapshot.member(named: name) != nil,
-                    outboxes: outboxes,
-                    notKnown: found.notKnown
-                )
+            let member: Member? = snapshot.member(named: name)
+            var body = ForgetPreviewBody(
+                name: name,
+                listed: member != nil,
+                outboxes: outboxes,
+                notKnown: found.notKnown
             )
+            body.mayHaveJobs = member.map {
+                JobTag(inMetadata: $0.metadata)?.hidesJobs(of: $0) == true
+            }
+            return Response(json: body)
         }
     }
 

@@ -71,12 +71,18 @@ final class HolderDirectory: Sendable {
             let isServing = member.isPresent && tag.standing != .stopped
             let standing: QueueMember.Standing = tag.standing == .holding ? .holding : .draining
             members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
-            // A node that ends with jobs says so before it leaves.
-            if tag.standing == .stopped || member.state == .dead {
+            if tag.hidesJobs(of: member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }
         state.view.members.update(members, at: .origin)
         return state
     }
+}
+
+extension JobTag {
+    /// Whether the member with this tag may have jobs that it does not serve.
+    ///
+    /// A node that ends with jobs says so before it leaves.
+    func hidesJobs(of member: Member) -> Bool { standing == .stopped || member.state == .dead }
 }

@@ -19,6 +19,7 @@ package final class JobQueues: Sendable {
 
     private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
+    private static let copyTimeout: Duration = .seconds(1)
     private static let pollInterval: Duration = .milliseconds(20)
 
     package let watch: QueueWatch
@@ -63,7 +64,7 @@ package final class JobQueues: Sendable {
         isAlone: Bool,
         _ logger: Logger
     ) {
-        // A node that leaves refuses the change, and needs none.
+        // A node that has left refuses the change, and needs none.
         switch health {
         case .failing(let error, let hasJobs):
             guard !isAlone else { return }
@@ -179,9 +180,16 @@ package final class JobQueues: Sendable {
 
     /// The jobs that only this node has; `nil` if the journal does not tell.
     ///
-    /// - `isPreview`: leaves out those that a leave would hand over.
+    /// - `isPreview`: leaves out those whose copies are made within a second. Other holders may
+    ///   be listed and yet cut off or full, so their presence alone promises nothing.
     package func stranded(isPreview: Bool) async -> Int? {
-        isPreview && otherHolders > 0 ? 0 : await holdings()?.onlyHere
+        guard isPreview, otherHolders > 0 else { return await holdings()?.onlyHere }
+        var fewest: Int?
+        await wait(atMost: Self.copyTimeout) { held in
+            fewest = min(held.onlyHere, fewest ?? .max)
+            return fewest == 0
+        }
+        return fewest
     }
 
     /// Hands the node's jobs over, before it leaves for good.

@@ -37,7 +37,8 @@ final class OwnJobTag: Sendable {
         try state.withLock { state throws(Problem) in
             body(&state)
             let tag = JobTag(state.failing ?? state.wanted, run: state.run)
-            try editor.change(timeout: Self.timeout) { present in
+            // The only holder serves until its calls have ended, and only then says what it keeps.
+            try editor.change(timeout: Self.timeout, untilLeft: true) { present in
                 var next = present
                 next.jobs = tag
                 return next

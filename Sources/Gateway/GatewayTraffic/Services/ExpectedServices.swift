@@ -48,6 +48,10 @@ package final class ExpectedServices: Sendable {
     /// Whether this node has sites or forwards.
     package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
 
+    package var stickiness: StickinessComparison {
+        StickinessComparison(sites.given, among: roster.soFar.snapshot)
+    }
+
     /// One for each service that is expected, or has an instance here; sorted by name.
     package var all: [ServiceExpectation] {
         let now = MonotonicClock.now

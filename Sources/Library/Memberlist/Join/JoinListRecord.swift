@@ -49,6 +49,13 @@ struct JoinListRecord {
         contacts[entry]?[endpoint] = contact
     }
 
+    /// Notes that a member is at this address, however this node has learnt of it.
+    mutating func noteMember(at endpoint: Endpoint) {
+        for entry in contacts.keys where contacts[entry]?[endpoint] != nil {
+            contacts[entry]?[endpoint] = .answered
+        }
+    }
+
     /// Forgets the addresses that a name does not have any more.
     mutating func keep(_ endpoints: Set<Endpoint>, of entry: String) {
         contacts[entry] = contacts[entry]?.filter { endpoints.contains($0.key) }

@@ -53,6 +53,8 @@ final class Joins {
         record.unanswered.reduce(into: [:]) { $0[node.zones.text(of: $1.key)] = $1.value }
     }
 
+    func memberJoined(at endpoint: Endpoint) { record.noteMember(at: endpoint) }
+
     /// Joins through the join list and the former members, in the background.
     func begin() {
         if !node.settings.join.isEmpty { joinInBackground(node.settings.join) }

@@ -56,6 +56,7 @@ final class EventDispatcher {
         node.links.follow(change)
         switch change {
         case .joined(let member):
+            node.joins.memberJoined(at: member.endpoint)
             node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.joined, member, "member joined")
         case .updated(let member):

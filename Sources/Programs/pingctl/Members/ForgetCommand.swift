@@ -110,6 +110,12 @@ struct ForgetCommand: NodeCommand {
                 said.note("\(outbox.node) keeps \(messages) for the next owner of the key")
             }
         }
+        if body.mayHaveJobs == true {
+            said.note(
+                "\(body.name) has not handed its jobs over; if any had no second copy, they run "
+                    + "only when it starts again with its data directory"
+            )
+        }
         guard !body.notKnown.isEmpty else { return }
         let nodes = body.notKnown.joined(separator: ", ")
         said.doubt("it is not known what waits for \(body.name) at \(nodes)")

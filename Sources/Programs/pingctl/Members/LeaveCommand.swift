@@ -15,7 +15,7 @@ struct LeaveCommand: NodeCommand {
 
             Messages that wait for a reader, dead letters and the outbox stay on the node's disk, \
             and no other member takes them over. pingctl first says how many they are. The jobs \
-            of queues are handed over; pingctl says how many no other member could take.
+            of queues are handed over; if no other member could take some, the exit code is 2.
 
             --timeout is the time for handing jobs over and for telling the other members, at \
             most 60s. Its default is 30s while the cluster has jobs. If the members cannot be \
@@ -72,7 +72,7 @@ struct LeaveCommand: NodeCommand {
             )
             return .partly
         }
-        return .done
+        return answer.body.stranded?.jobs ?? 0 > 0 ? .partly : .done
     }
 
     /// The timeout of a leave that may have jobs to hand over; `nil` if the cluster has no queue.

@@ -181,7 +181,8 @@ extension CommandContext {
 enum TagText {
     /// Whether pingd itself sets the tag, so that lists for people leave it out.
     static func isReserved(_ key: String) -> Bool {
-        ["pingd", ServiceTag.name, "pingd.jobs", "pingd.acme", "pingd.found"].contains(key)
+        ["pingd", ServiceTag.name, "pingd.jobs", "pingd.acme", "pingd.found", "pingd.sticky"]
+            .contains(key)
     }
 
     /// The key ends at the first equals sign, and is not empty.

@@ -43,6 +43,9 @@ import Wire
         }
         record.dialled(first, of: "not in the list")
         #expect(record.unanswered == [second: "timed out"])
+        var joinedByItself = record
+        joinedByItself.noteMember(at: second)
+        #expect(joinedByItself.unanswered.isEmpty)
         record.keep([first], of: "seeds")
         #expect(record.unanswered.isEmpty)
     }
