@@ -134,3 +134,13 @@ extension FindingBody {
         since = start
     }
 }
+
+extension FindingBody {
+    /// Whether members that lack CPU time for a moment cause such a warning.
+    package var mayComeFromLoad: Bool {
+        let kinds: [FindingCode?] = [
+            .selfImpaired, .unresponsive, .lossyLink, .slowLink, .packetsLost,
+        ]
+        return !isError && kinds.contains(kind)
+    }
+}

@@ -78,6 +78,7 @@ package struct Participant: Sendable {
     var probeTicker: Ticker
     var gossipTicker: Ticker
     var nextPushPull: Instant?
+    var growth = TableGrowth()
     var random: SplitMix64
     var outputs: [Output] = []
     private var lastSequenceNumber: SequenceNumber = 0

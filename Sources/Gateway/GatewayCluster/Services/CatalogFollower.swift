@@ -7,6 +7,8 @@ import ServiceRouting
 package struct CatalogFollower: Sendable {
     /// The least time between two rounds, each of which looks at every member.
     private static let pause: Duration = .milliseconds(5)
+    /// The same for each member, so that a flood of changes costs a large cluster no more.
+    private static let pauseForMember: Duration = .milliseconds(1)
 
     private weak var roster: Roster?
     private weak var driver: RecordDriver?
@@ -41,7 +43,9 @@ package struct CatalogFollower: Sendable {
             var follower: CatalogFollower = self
             for await _ in news {
                 follower.catchUp()
-                try? await Task.sleep(for: Self.pause)
+                try? await Task.sleep(
+                    for: max(Self.pause, Self.pauseForMember * follower.former.count)
+                )
             }
         }
     }

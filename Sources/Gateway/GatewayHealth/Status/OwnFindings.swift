@@ -25,6 +25,9 @@ package final class OwnFindings: Sendable {
     ///
     /// So findings that come and go at all members cannot crowd out the gossip about failures.
     private static let tagTime: Duration = .milliseconds(300)
+    /// The cluster counts as forming while more members than this are newer than a minute.
+    private static let formingMembers: Int = 32
+    private static let formingTime: Int64 = 60_000
 
     let examination: SelfExamination
     private let editor: MetadataEditor
@@ -57,7 +60,9 @@ package final class OwnFindings: Sendable {
             state.findings = Self.dated(findings, by: state.starts)
             state.shared = SharedFindings(state.findings, of: found.node, alive: names, at: now)
             let tag = FindingTag(state.shared, toldBy: found.report.name)
-            announce(tag, among: found.roster.members.count, &state)
+            if !Self.withholds(state.shared, after: found, at: now) {
+                announce(tag, among: found.roster.members.count, &state)
+            }
             announceStickiness()
         }
         return found
@@ -76,6 +81,27 @@ package final class OwnFindings: Sendable {
             if finding.since == nil, !finding.isNote { finding.since = starts[finding.cause] }
             return finding
         }
+    }
+
+    /// Whether the findings must wait for the join, or those about load for the cluster to form.
+    ///
+    /// When hundreds of nodes start at once, each has such findings for some seconds. Telling that,
+    /// and then their end, would triple the gossip that all are waiting for.
+    private static func withholds(
+        _ shared: SharedFindings,
+        after found: SelfExamination.Result,
+        at now: Int64
+    )
+        -> Bool
+    {
+        guard found.node.knowsMembers else { return true }
+        guard !shared.findings.isEmpty, shared.findings.allSatisfy(\.mayComeFromLoad) else {
+            return false
+        }
+        let recent: Int = found.roster.members.count {
+            $0.state == .alive && now - $0.sinceUnixMilliseconds < formingTime
+        }
+        return recent > formingMembers
     }
 
     /// A node that has started without the tag gets none; the others ask it each time.

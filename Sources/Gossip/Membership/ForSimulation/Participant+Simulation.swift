@@ -62,7 +62,8 @@ extension Participant {
         at now: Instant
     ) throws(MergeRefusal) -> [Output] {
         mergeSource = stream.flatMap { incarnationChecks.end($0) }
-        defer { mergeSource = nil }
+        if stream != nil { beginAnswer(naming: members.lazy.map(\.name)) }
+        defer { endMerge() }
         do {
             try verifyVersions(of: members)
         } catch {

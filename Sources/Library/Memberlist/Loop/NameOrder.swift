@@ -6,7 +6,7 @@ import Wire
 /// Sorts the member table by name, beginning with the order of the last time.
 ///
 /// Most changes leave that order nearly right, and the sort then needs one comparison for each
-/// member. A cluster that forms publishes its table after almost every packet.
+/// member.
 struct NameOrder {
     private var last: [Int] = []
 

@@ -63,7 +63,7 @@ final class NodeLoop {
     private var isFlushScheduled = false
     private var armedDeadline: (timer: TimerID, at: Instant)?
     private var publishedTableVersion: UInt64?
-    private var nameOrder = NameOrder()
+    private var listing = MemberListing()
     private var versionBase: UInt64
 
     init(
@@ -259,8 +259,8 @@ final class NodeLoop {
         wallClock.follow(
             WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
         )
-        let table = participant.members
-        let members = nameOrder.slots(of: table).map { shown(table[$0]) }
+        let context = MemberListing.Context(clock: wallClock.now, zones: zones.version)
+        let members = listing.members(of: participant.members, in: context, show: shown)
         published.publish(
             MemberSnapshot(
                 version: versionBase &+ tableVersion,

@@ -17,6 +17,11 @@ final class PacketTransport: ReadinessHandler {
     private var outbox = PacketOutbox()
     /// Whether the message that is being handled shared its packet with others.
     private(set) var isReadingCompound = false
+    /// The outputs of the latest alive messages.
+    ///
+    /// Running them gives the table to the traffic threads, so that the next change must copy it.
+    /// For a row of such messages that happens once.
+    private var news: [Output] = []
 
     init(_ node: NodeLoop, socket: DatagramSocket) {
         self.node = node
@@ -46,8 +51,11 @@ final class PacketTransport: ReadinessHandler {
                 taken += 1
             }
         }
+        runNews()
         if taken > 0 { node.scheduleFlush() }
     }
+
+    private func runNews() { node.run(exchange(&news, with: [])) }
 
     private func receive(_ bytes: UnsafeRawBufferPointer, from source: SocketAddress) {
         node.counters[.packetsReceived] += 1
@@ -61,6 +69,11 @@ final class PacketTransport: ReadinessHandler {
         if packet.isCompound { node.counters.messages.add(.received, .packet, .compound) }
         for message in packet.messages {
             node.counters.messages.add(.received, .packet, message.type)
+            if case .alive = message {
+                news += node.participant.receive(message, from: endpoint, at: node.loop.now)
+                continue
+            }
+            runNews()
             if case .ack(let ack) = message, node.tester.take(ack) { continue }
             node.run(node.participant.receive(message, from: endpoint, at: node.loop.now))
             if case .ack(let ack) = message { node.links.note(ack, from: endpoint) }
