@@ -25,16 +25,6 @@ package struct ServiceExpectation: Sendable {
     package var isMissing: Bool { isEmptied || lacksInstance && !isNew }
 }
 
-/// How the other gateways keep the visitors of a node's sites at their instances.
-package struct StickinessFacts: Sendable {
-    /// By service: a gateway that has another stickiness than the node.
-    package var differences: [String: (member: String, kind: String)] = [:]
-    /// The members of releases without stickiness, if the node has sticky sites.
-    package var earlierMembers: [String] = []
-
-    package init() {}
-}
-
 /// Finds the services that should have an instance and have none, and those that keep crashing.
 struct ExpectationRules {
     /// Crashes in ten minutes that are a finding.
@@ -47,35 +37,16 @@ struct ExpectationRules {
     /// The findings of each kind.
     var kinds: [[FindingBody]] {
         let all = node.expectations
-        let unsticky = node.stickiness.differences.sorted { $0.key < $1.key }.map(unsticky)
-        return [all.compactMap(missing), all.compactMap(lost), all.compactMap(crashing), unsticky]
+        return [
+            all.compactMap(missing), all.compactMap(lost), all.compactMap(crashing),
+            node.sites.findings(at: node.name),
+        ]
     }
 
     var unchecked: [String] {
         let awaited = node.expectations.filter { $0.lacksInstance && $0.isNew }.map(\.service)
-        var gaps: [String] = []
-        if !awaited.isEmpty {
-            gaps.append("\(node.name) still waits for a first instance of \(awaited.inWords).")
-        }
-        if case let earlier = node.stickiness.earlierMembers, !earlier.isEmpty {
-            gaps.append(
-                "Sticky visitors may change their instance: \(earlier.inWords) may publish the "
-                    + "same sites with a release before 0.5.0, which has no --service-sticky."
-            )
-        }
-        return gaps
-    }
-
-    private func unsticky(_ service: String, _ other: (member: String, kind: String)) -> FindingBody
-    {
-        FindingBody(
-            .stickinessDiffers,
-            of: node.name,
-            about: service,
-            "Visitors of the service \(service) change their instance: \(other.member) keeps them "
-                + "by \(other.kind), and \(node.name) does not.",
-            advice: "Give both gateways the same service-sticky, and reload them."
-        )
+        let waiting = "\(node.name) still waits for a first instance of \(awaited.inWords)."
+        return (awaited.isEmpty ? [] : [waiting]) + node.sites.unchecked
     }
 
     private func missing(_ expected: ServiceExpectation) -> FindingBody? {

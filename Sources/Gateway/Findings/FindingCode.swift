@@ -38,7 +38,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
 
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
-    case stickinessDiffers = "stickiness-differs"
+    case sitesDiffer = "sites-differ"
     case serviceCrashing = "service-crashing"
     case serviceHanging = "service-hanging"
     case instanceFailing = "instance-failing"
@@ -165,7 +165,7 @@ extension FindingCode {
     var isSeenByAll: Bool {
         switch self {
         case .flapping, .crashLoop, .serviceDown, .instanceFailing, .checkRedirected,
-            .newAddressFailing, .recordRefused, .holderAway, .noHolder:
+            .newAddressFailing, .recordRefused:
             true
         default: false
         }
@@ -217,7 +217,7 @@ extension FindingCode {
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .serviceMissing: Row(.error)
-        case .serviceCrashing, .serviceHanging, .stickinessDiffers: Row(.warning)
+        case .serviceCrashing, .serviceHanging, .sitesDiffer: Row(.warning)
         case .checkRedirected: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -71,7 +71,7 @@ package struct NodeFacts: Sendable {
     /// For how long no job has begun or ended, in the queues where that is unusual.
     package var standstills: [(queue: String, time: Duration)] = []
     package var expectations: [ServiceExpectation] = []
-    package var stickiness = StickinessFacts()
+    package var sites = SiteFacts()
 
     package init(name: String) { self.name = name }
 

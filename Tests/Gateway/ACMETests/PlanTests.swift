@@ -102,6 +102,10 @@ import Testing
 
     @Test func `a certificate of six days gets many attempts before it expires`() throws {
         let expiry = Self.start + 2 * Self.day
+        var late = OrderHistory()
+        for _ in 0..<2 { late.begin(testFailure: nil, at: expiry - 200) }
+        late.fail(OrderFailure(.validation, ""), expiry: expiry, at: expiry - 200)
+        #expect(late.nextOrder == expiry - 140)
         let orders = try week { $0.fail(OrderFailure(.validation, ""), expiry: expiry, at: $1) }
         #expect(orders.count { (expiry - Self.day..<expiry).contains($0) } >= 12)
     }

@@ -13,7 +13,7 @@ import Testing
     func
         `no job is lost with one disk, none is repeated without a fault, and all tables end empty`()
     {
-        let seeds = Self.knownBad + (1...(TestRun.isFull ? 200 : 2))
+        let seeds = Self.knownBad + (1...(TestRun.isLong ? 200 : TestRun.isFull ? 30 : 2))
         let results = seeds.map { QueueScenario.run(seed: $0) }
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [] && result.jobs > 20, "seed \(seed)")

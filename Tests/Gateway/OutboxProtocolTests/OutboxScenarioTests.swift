@@ -11,7 +11,7 @@ import Testing
 
     @Test(.longerWhenAsked)
     func `each durable message arrives once and in order, and the outbox ends empty`() {
-        let seeds = Self.knownBad + (1...(TestRun.isFull ? 2_000 : 300))
+        let seeds = Self.knownBad + (1...(TestRun.isLong ? 2_000 : TestRun.isFull ? 500 : 100))
         let results = seeds.map { OutboxScenario.run(seed: $0) }
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [], "seed \(seed)")

@@ -142,7 +142,7 @@ import Wire
         `while links fail, a pair with a common neighbour gets each message once and in order`()
         throws
     {
-        let seeds = TestRun.isFull ? 1_000 : 40
+        let seeds = TestRun.isLong ? 1_000 : TestRun.isFull ? 150 : 40
         var detours = 0
         for seed in 0..<UInt64(seeds) {
             let mesh = LaneMesh(3 + Int(seed % 3), seed: seed)

@@ -115,6 +115,15 @@ import Testing
         #expect(forget.contains("one has not handed its jobs over"))
     }
 
+    @Test func `a node without queues tells that the only holder is drained`() throws {
+        let holder = try NodeProcess.holder("one")
+        let front = try NodeProcess("front", ["--join", holder.address])
+        for node in [holder, front] { try node.wait(forMembers: 2) }
+        try holder.add(3)
+        try holder.run("queues drain", exitingWith: 2)
+        try eventually { try front.ask("GET /status").body.contains("no-holder") }
+    }
+
     @Test func `dead letters are listed, retried and discarded`() throws {
         let node = try NodeProcess.holder("one")
         try node.add(4, with: "--attempts 1")

@@ -85,7 +85,7 @@ import Testing
         )
         func warned() throws -> Int {
             try [first, second].count {
-                try $0.ask("GET /status").body.contains("stickiness-differs")
+                try $0.ask("GET /status").body.contains("sites-differ")
             }
         }
         try eventually { try warned() == 2 }

@@ -68,9 +68,9 @@ package struct OrderHistory: Codable, Equatable, Sendable {
     package mutating func fail(_ failure: OrderFailure, expiry: Int64?, at now: Int64) {
         self.failure = failure
         if ![.validation, .hostRefused].contains(failure.cause) { _ = starts.popLast() }
-        var longest = expiry.flatMap { $0 > now ? max(Self.hour, ($0 - now) / 8) : nil } ?? .max
+        var longest = expiry.flatMap { $0 > now ? max(60, ($0 - now) / 8) : nil } ?? .max
         // These failures use up no limit, and end without anybody's notice.
-        if [.unavailable, .local].contains(failure.cause) { longest = Self.hour }
+        if [.unavailable, .local].contains(failure.cause) { longest = min(longest, Self.hour) }
         pausedUntil = now + min(pause, longest)
         refusedUntil = now + min(max(0, failure.retryAfter ?? 0), Self.week)
         touch(at: now)

@@ -229,6 +229,7 @@ final class NodeFeatures: Sendable {
                 case .view: method.answered(by: diagnosis.exchange.answer)
                 case .findings: method.answered(by: diagnosis.findings.answer)
                 case .traffic: method.answered(by: trafficRoute.answer)
+                case .sites: method.answered(by: expected.comparison.answer)
                 case .test: method.answered(by: diagnosis.trials.answer)
                 case .forget: method.answered(by: forgetting.answer)
                 case .keys: method.answered(by: keys.answer)

@@ -91,20 +91,11 @@ struct MemberMetadata {
 
     var certificates: String? { members.first { $0.isCalled(CertificateTag.name) }?.value.string }
 
-    var stickiness: String? { members.first { $0.isCalled(StickyTag.name) }?.value.string }
+    var sites: String? { members.first { $0.isCalled(SiteTag.name) }?.value.string }
 
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
         members.compactMap { member in member.value.text.map { (member.key, $0) } }
-    }
-}
-
-/// The tag `pingd.acme` of a gateway that orders certificates; its value changes at each start.
-package enum CertificateTag {
-    static let name: String = "pingd.acme"
-
-    package static func value(inMetadata bytes: [UInt8]) -> String? {
-        bytes.firstRange(of: name.utf8) == nil ? nil : MemberMetadata(bytes)?.certificates
     }
 }
 
@@ -127,8 +118,8 @@ package struct OwnMetadata: Equatable, Sendable {
     package var jobs: JobTag?
     /// If it has no room, other members ask this node for its findings.
     package var findings: FindingTag?
-    /// Is the first to be left out.
-    package var stickiness: StickyTag?
+    /// The value of `SiteTag`; is the first to be left out.
+    package var sites: String?
     /// The value of `CertificateTag`.
     private var certificates: String?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
@@ -187,7 +178,7 @@ package struct OwnMetadata: Equatable, Sendable {
     /// The same without the tags that have no room.
     private var announceable: OwnMetadata {
         var metadata = self
-        if metadata.leastBytes > roomBytes { metadata.stickiness = nil }
+        if metadata.leastBytes > roomBytes { metadata.sites = nil }
         if metadata.leastBytes > roomBytes { metadata.findings = nil }
         if metadata.leastBytes > roomBytes { metadata.jobs = nil }
         return metadata
@@ -204,8 +195,8 @@ package struct OwnMetadata: Equatable, Sendable {
         if let findings {
             members.append(JSONTree.Member(key: FindingTag.name, value: .string(findings.value)))
         }
-        if let stickiness {
-            members.append(JSONTree.Member(key: StickyTag.name, value: .string(stickiness.value)))
+        if let sites {
+            members.append(JSONTree.Member(key: SiteTag.name, value: .string(sites)))
         }
         if let certificates {
             members.append(JSONTree.Member(key: CertificateTag.name, value: .string(certificates)))
@@ -293,7 +284,7 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
     package static let reservedKeys: [String] = [
-        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name, StickyTag.name,
+        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name, SiteTag.name,
     ]
 
     let hasLanes: Bool

@@ -22,6 +22,7 @@ package enum PeerMethod: String, CaseIterable {
     case view = "pingd.view"
     case findings = "pingd.findings"
     case traffic = "pingd.traffic"
+    case sites = "pingd.sites"
     case test = "pingd.test"
     case forget = "pingd.forget"
     case keys = "pingd.keys"
@@ -54,7 +55,7 @@ package enum PeerMethod: String, CaseIterable {
         // The view of a healthy cluster has some hundred bytes.
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
         case .findings: Rules(bodyLimit: 64, replyLimit: 256 << 10)
-        case .traffic: Rules(bodyLimit: 64, replyLimit: 1 << 20)
+        case .traffic, .sites: Rules(bodyLimit: 64, replyLimit: 1 << 20)
         case .record:
             Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)
         case .test:

@@ -99,12 +99,7 @@ struct SelfExamination: Sendable {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
         figures.certificates = certificates.facts
-        if let expiry = readings.gauges[CountName.certificateExpiry.text],
-            !figures.certificates.orderedExpiries.contains(Int64(clamping: expiry)),
-            let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
-        {
-            figures.certificateTime = .seconds(Int64(clamping: expiry) - now / 1_000)
-        }
+        figures.certificateTime = Self.overdueCertificate(readings, figures.certificates, at: now)
         figures.openDescriptors = process.openDescriptors
         figures.maximumDescriptors = process.maximumDescriptors
         let growth: RecentCounts.Growth = recent.growth(
@@ -117,13 +112,14 @@ struct SelfExamination: Sendable {
             ($0.time, $0.waited, $0.abandoned, $0.isCertain)
         }
         figures.expectations = expected.all
-        figures.stickiness = expected.stickiness.facts
+        async let sites = expected.comparison.facts()
         figures.traffic.standbys = services.failingStandbys
         figures.lacksRoomForJobTag = queues.lacksRoomForTag
         async let ownQueues = queues.watch.ownQueues()
         let kept: JournalFigures? = if let journal { await stored(in: journal) } else { nil }
         figures.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         figures.add(kept?.takeover, among: roster.snapshot)
+        figures.sites = await sites
         figures.standstills = await ownQueues?.standstills ?? []
         return Result(
             report: report,
@@ -139,6 +135,21 @@ struct SelfExamination: Sendable {
             unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked,
             queues: await ownQueues
         )
+    }
+
+    /// The time left of a certificate in a file whose renewal is overdue.
+    private static func overdueCertificate(
+        _ readings: Readings,
+        _ facts: CertificateFacts,
+        at now: Int64
+    )
+        -> Duration?
+    {
+        guard let expiry = readings.gauges[CountName.certificateExpiry.text],
+            !facts.orderedExpiries.contains(Int64(clamping: expiry)),
+            let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
+        else { return nil }
+        return .seconds(Int64(clamping: expiry) - now / 1_000)
     }
 
     /// The host of `bound`, if the system refuses another socket at that address.

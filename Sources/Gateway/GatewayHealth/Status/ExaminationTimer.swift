@@ -117,7 +117,7 @@ package final class ExaminationTimer: Sendable {
 extension SelfExamination.Result {
     /// Whether jobs or messages wait, which becomes a finding as time passes.
     fileprivate var hasWaitingWork: Bool {
-        queues?.queues.contains { $0.bytes > 0 } == true
+        queues?.queues.contains { $0.bytes > 0 } == true || queues?.stopped.isEmpty == false
             || node.storage.map { $0.backlog > 0 || !$0.outbox.isEmpty } == true
     }
 }

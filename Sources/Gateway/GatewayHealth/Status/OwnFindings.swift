@@ -63,7 +63,7 @@ package final class OwnFindings: Sendable {
             if !Self.withholds(state.shared, after: found, at: now) {
                 announce(tag, among: found.roster.members.count, &state)
             }
-            announceStickiness()
+            announceSites()
         }
         return found
     }
@@ -121,12 +121,12 @@ package final class OwnFindings: Sendable {
     }
 
     /// Lets the other gateways examine themselves against this one.
-    private func announceStickiness() {
-        let tag: StickyTag? = examination.expected.stickiness.ownTag
-        guard editor.present.stickiness != tag else { return }
+    private func announceSites() {
+        let tag: String? = examination.expected.comparison.ownTag
+        guard editor.present.sites != tag else { return }
         try? editor.change(timeout: .seconds(1)) { present in
             var next = present
-            next.stickiness = tag
+            next.sites = tag
             return next
         } completion: { _, _ in
         }

@@ -71,7 +71,9 @@ final class HolderDirectory: Sendable {
             let isServing = member.isPresent && tag.standing != .stopped
             let standing: QueueMember.Standing = tag.standing == .holding ? .holding : .draining
             members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
-            if tag.hidesJobs(of: member) {
+            // Serf may turn a death into a leave, without the tag that the member ended with.
+            let wasAbsent = former.view.absentSince[member.name] != nil && !member.isPresent
+            if tag.hidesJobs(of: member) || wasAbsent {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }

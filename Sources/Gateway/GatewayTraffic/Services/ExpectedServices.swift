@@ -19,6 +19,7 @@ package final class ExpectedServices: Sendable {
     /// How long a service may be missing after the settings have named it, as at a first start.
     private static let startTime: Duration = .seconds(10)
 
+    package let comparison: SiteComparison
     private let roster: Roster
     private let sites: PublicRoute
     private let forwarder: Forwarder
@@ -29,6 +30,7 @@ package final class ExpectedServices: Sendable {
     package init(sites: PublicRoute, forwarder: Forwarder) {
         self.sites = sites
         self.forwarder = forwarder
+        comparison = SiteComparison(sites, access: forwarder.access)
         roster = forwarder.access.roster
         services = forwarder.services
     }
@@ -47,10 +49,6 @@ package final class ExpectedServices: Sendable {
 
     /// Whether this node has sites or forwards.
     package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
-
-    package var stickiness: StickinessComparison {
-        StickinessComparison(sites.given, among: roster.soFar.snapshot)
-    }
 
     /// One for each service that is expected, or has an instance here; sorted by name.
     package var all: [ServiceExpectation] {

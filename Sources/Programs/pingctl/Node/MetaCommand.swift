@@ -181,7 +181,7 @@ extension CommandContext {
 enum TagText {
     /// Whether pingd itself sets the tag, so that lists for people leave it out.
     static func isReserved(_ key: String) -> Bool {
-        ["pingd", ServiceTag.name, "pingd.jobs", "pingd.acme", "pingd.found", "pingd.sticky"]
+        ["pingd", ServiceTag.name, "pingd.jobs", "pingd.acme", "pingd.found", "pingd.sites"]
             .contains(key)
     }
 

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+
+/// How a gateway's sites differ from the same sites at other gateways.
+package struct SiteFacts: Sendable {
+    /// What another gateway does for the visitors of a site, and this one does not.
+    package struct Difference: Sendable {
+        package enum Kind: Sendable {
+            case certificate
+            /// The other gateway's sticky service.
+            case service(String)
+            case stickiness(String)
+        }
+
+        fileprivate let site: String
+        fileprivate let member: String
+        fileprivate let kind: Kind
+
+        package init(_ site: String, _ member: String, _ kind: Kind) {
+            self.site = site
+            self.member = member
+            self.kind = kind
+        }
+    }
+
+    package var differences: [Difference] = []
+    /// The gateways that have not told their sites.
+    package var silent: [String] = []
+    /// The members of releases without stickiness, if this gateway has sticky sites.
+    package var earlierMembers: [String] = []
+
+    package init() {}
+
+    var unchecked: [String] {
+        var gaps: [String] = []
+        if !silent.isEmpty { gaps.append("The sites of \(silent.inWords) could not be compared.") }
+        if !earlierMembers.isEmpty {
+            gaps.append(
+                "Sticky visitors may change their instance: \(earlierMembers.inWords) may publish "
+                    + "the same sites with a release before 0.5.0, which has no --service-sticky."
+            )
+        }
+        return gaps
+    }
+
+    func findings(at name: String) -> [FindingBody] {
+        differences.map { difference in
+            let lost = "Visitors of \(difference.site) change their instance"
+            let other: String = difference.member
+            let (summary, setting): (String, String) =
+                switch difference.kind {
+                case .certificate:
+                    (
+                        "HTTPS to \(difference.site) fails at \(name), which has no certificate "
+                            + "for it; \(other) has one.",
+                        "public-acme or public-cert"
+                    )
+                case .service(let service):
+                    ("\(lost): \(other) sends them to \(service), and \(name) does not.", "publish")
+                case .stickiness(let kind):
+                    (
+                        "\(lost): \(other) keeps them by \(kind), and \(name) does not.",
+                        "service-sticky"
+                    )
+                }
+            return FindingBody(
+                .sitesDiffer,
+                of: name,
+                about: difference.site,
+                summary,
+                advice: "Give both gateways the same \(setting), and reload them."
+            )
+        }
+    }
+}
