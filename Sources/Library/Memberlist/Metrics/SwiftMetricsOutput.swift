@@ -80,7 +80,7 @@ final class SwiftMetricsOutput {
         }
     }
 
-    /// Makes a counter even at zero. Otherwise a rate would miss the first increase.
+    /// Makes a counter even at zero, or else a rate would miss the first increase.
     private func count(_ series: Series, upTo number: UInt64, _ dimensions: [(String, String)]) {
         let (counter, reported) =
             counters[series]
