@@ -132,7 +132,9 @@ tests:
           - exp_labels: { severity: warning, job: pingd, instance: a }
             exp_annotations:
               summary: a has more metrics than it shows
-              description: Some of the node's series are missing, so other alerts may be blind.
+              description: >-
+                The node has had more than 1,000 job queues since its start. The emptiest have no
+                series, so the alerts on queues do not see them. Use fewer queues.
       - eval_time: 30m
         alertname: PingdDescriptorsRunOut
         exp_alerts:
