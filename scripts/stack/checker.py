@@ -161,7 +161,10 @@ def false_statuses(seen: Observations) -> Iterator[str]:
     for status, delay, allowed in status_delays(seen):
         if delay > allowed:
             yield f"{status.host} was well at {status.begin:.2f}, {delay:.0f} s into a fault"
-    for one in (status for status in seen.statuses if status.findings):
+    for one in seen.statuses:
+        # A node answers a moment before its first join ends, and says so.
+        if all(f"not-joined: {one.host} has just started" in text for text in one.findings):
+            continue
         for name, begin, end in seen.quiet_times:
             if begin < one.begin and one.end < end:
                 yield f"{one.host} warned at {one.begin:.2f}, during {name}: {one.findings}"
