@@ -2,7 +2,7 @@
 
 import GatewayAPI
 
-/// The failing requests that a node has relayed, and the flapping instances that it has seen.
+/// The failing requests that a node has proxied, and the flapping instances that it has seen.
 package struct TrafficFacts: Sendable {
     /// Failures of the last minute.
     package struct Failures: Sendable {

@@ -70,7 +70,7 @@ extension Gateway {
     /// `nil` for an observer.
     package var forwarder: Forwarder? { core.node?.forwarder }
 
-    /// The requests that the node relays to its applications.
+    /// The requests that the node proxies to its applications.
     package var openRequests: Int { core.node?.localServices.open ?? 0 }
 
     /// Takes the node's instances out, and closes the listeners of its forwards.

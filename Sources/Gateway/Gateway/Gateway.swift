@@ -130,6 +130,16 @@ package final class Gateway: Sendable {
         return Gateway(all, core)
     }
 
+    /// Logs the listeners; call it when all settings apply, since clients wait for these lines.
+    package func logListeners() {
+        for listener in listeners {
+            core.logger.info(
+                "\(listener.name) is listening",
+                metadata: ["address": "\(listener.address)"]
+            )
+        }
+    }
+
     /// Replaces the certificate, tokens, permissions, host names and limits, except for the limit
     /// per address, how long former members are kept, and what is published.
     ///
@@ -196,7 +206,7 @@ package final class Gateway: Sendable {
 
     /// Waits for the bodies of visitors' requests, which need the node to be a member.
     package func finishUploads(until end: ContinuousClock.Instant) async {
-        await core.node?.relay.finishUploads(until: end)
+        await core.node?.requests.finishUploads(until: end)
     }
 
     /// Waits for the open requests to applications, which may need this node to finish.

@@ -127,7 +127,7 @@ package final class GatewayCore: ObserverDelegate {
     package var acknowledgesMessages: Bool { parts.feed.acknowledgesMessages }
     package var hasRoomForMessages: Bool { parts.feed.hasRoomForMessages }
     package var confirmsOwnMessages: Bool { true }
-    package let relayMethods: [String] = [PeerMethod.service, .proxy, .connect].map(\.rawValue)
+    package let proxyMethods: [String] = [PeerMethod.service, .proxy, .connect].map(\.rawValue)
 
     package func storedPosition(of peer: String) -> LanePosition? { parts.feed.accepted(of: peer) }
 

@@ -16,6 +16,8 @@ import TLS
 struct GatewayListener: Sendable {
     let role: ListenerRole
     let server: Server
+    /// What the log calls it.
+    let name: String
 
     var address: String { server.boundAddress }
 
@@ -43,11 +45,10 @@ struct GatewayListener: Sendable {
         } catch {
             throw role.own(GatewayStartError(error))
         }
+        name = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
         core.server.add(server)
         if role == .api { core.start(on: server) }
         if role == .visitors { core.node?.sites.showCertificates(at: server) }
-        let name: String = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
-        core.logger.info("\(name) is listening", metadata: ["address": "\(address)"])
     }
 
     /// Applies new limits and certificates, and ends what the routes no longer admit.

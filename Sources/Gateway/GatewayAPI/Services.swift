@@ -71,7 +71,7 @@ package struct DrainBody: APIBody {
     package var service: String
     /// One of `instances`; one that has not reached the wanted state, if there is any.
     package var instance: InstanceBody
-    /// Requests that this node still relays to these instances.
+    /// Requests that this node still proxies to these instances.
     package var open: Int
     /// `nil` in the responses of earlier releases.
     package var instances: [InstanceBody]?
@@ -87,11 +87,11 @@ package struct DrainBody: APIBody {
 package struct OwnInstanceBody: APIBody {
     package var service: String
     package var instance: InstanceBody
-    /// The address to which the node relays requests.
+    /// The address to which the node proxies requests.
     package var target: String
     /// `settings` or `registration`.
     package var source: String
-    /// Requests that this node relays to the instance at the moment.
+    /// Requests that this node proxies to the instance at the moment.
     package var open: Int
     /// Whether the instance is healthy at its latest address, and all that it replaces has drained.
     package var settled: Bool = false

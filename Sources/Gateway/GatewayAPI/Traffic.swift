@@ -67,9 +67,9 @@ package struct TrafficBody: APIBody {
 
     package var services: [Row]
     package var instances: [Row]
-    /// The members that have relayed these requests.
+    /// The members that have proxied these requests.
     package var gateways: [String]
-    /// The members that may have relayed more.
+    /// The members that may have proxied more.
     package var notKnown: [String]
     /// These three are `nil` from an earlier release.
     package var sites: [Site]?

@@ -2,7 +2,7 @@
 
 import TextForms
 
-/// How a request has failed at one instance, before any byte of a response was relayed.
+/// How a request has failed at one instance, before any byte of a response was proxied.
 package enum AttemptFailure: Equatable, Sendable {
     /// The application has not seen the request.
     case notReached

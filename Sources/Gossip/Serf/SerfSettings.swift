@@ -22,7 +22,7 @@ package struct SerfSettings: Equatable, Sendable {
     package var leftTimeout: Duration = .seconds(24 * 3_600)
     /// When an intent about an unknown member is forgotten.
     package var earlyIntentTimeout: Duration = .seconds(300)
-    /// How often the node looks for what is to be forgotten.
+    /// How often the node removes the former members and intents whose time is over.
     package var reapInterval: Duration = .seconds(15)
     /// Whether to treat leaves exactly as Serf's agents do, which can hide them, for tests
     /// (docs/internals/serf-protocol.md §9.4, §11).

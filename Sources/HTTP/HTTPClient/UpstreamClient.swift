@@ -40,7 +40,7 @@ package final class UpstreamClient: Sendable {
         throws(UpstreamError) -> ActiveRequest
     {
         guard let pool = shared.pool(on: loop) else { throw .stopped }
-        return pool.start(request, for: .relay, listener)
+        return pool.start(request, for: .proxy, listener)
     }
 
     /// Sends a request from any thread, with the upstream's `Host` if it has none.
@@ -51,7 +51,7 @@ package final class UpstreamClient: Sendable {
         _ request: ClientRequest,
         listener: @escaping Listener
     ) -> UpstreamRequest {
-        start(request, for: .relay, listener: listener)
+        start(request, for: .proxy, listener: listener)
     }
 
     /// Checks the upstream over a new connection, which is closed afterwards.
@@ -167,7 +167,7 @@ private final class EventBatcher: UpstreamListener {
 
 /// Why a request is made.
 enum RequestPurpose: Sendable {
-    case relay
+    case proxy
     /// A check has a connection of its own: an old one says nothing about the listener.
     case check
     /// The request is complete once its connection is made, and is never sent.

@@ -45,7 +45,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         self.socket = socket
         self.upstream = upstream
         self.exchange = exchange
-        if exchange.purpose == .relay { window = NarrowWindow(of: self.socket) }
+        if exchange.purpose == .proxy { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
         connectDeadline = upstream.loop.now + upstream.shared.settings.connectTime
         try upstream.loop.register(self.socket.number, for: .write, handler: self)
@@ -63,7 +63,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         switch exchange.purpose {
         case .connectionCheck, .hiddenKnock: return completeCheck(exchange)
         case .knock: return knock(exchange)
-        case .relay, .check: break
+        case .proxy, .check: break
         }
         self.exchange = exchange
         exchange.connection = self
@@ -322,7 +322,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         case .end(let trailers):
             hasServed = true
             self.exchange = nil
-            if machine.isIdle, exchange.purpose == .relay, login != .over {
+            if machine.isIdle, exchange.purpose == .proxy, login != .over {
                 upstream.release(self)
             } else {
                 close()

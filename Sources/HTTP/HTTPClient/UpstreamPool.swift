@@ -107,10 +107,10 @@ final class UpstreamPool {
     private func place(_ exchange: ActiveRequest) {
         if let connection = takeLogin(for: exchange.request) {
             connection.begin(exchange)
-        } else if exchange.purpose == .relay, let connection = idle.popLast() {
+        } else if exchange.purpose == .proxy, let connection = idle.popLast() {
             shared.idle.subtract(1, ordering: .relaxed)
             connection.begin(exchange)
-        } else if exchange.purpose == .relay && !waiting.isEmpty || !connect(exchange) {
+        } else if exchange.purpose == .proxy && !waiting.isEmpty || !connect(exchange) {
             wait(exchange)
         }
     }
@@ -125,7 +125,7 @@ final class UpstreamPool {
     /// Connects to the next address, or fails the request; returns `false` if it has to wait.
     private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) -> Bool {
         let addresses = shared.addresses
-        let isCheck = exchange.purpose != .relay
+        let isCheck = exchange.purpose != .proxy
         guard !addresses.isEmpty else {
             lookUp()
             return false
@@ -161,7 +161,7 @@ final class UpstreamPool {
         let socket = try StreamSocket.connecting(
             to: address,
             isHidden: exchange.purpose == .hiddenKnock,
-            isNarrow: exchange.purpose == .relay
+            isNarrow: exchange.purpose == .proxy
         )
         let connection = try UpstreamConnection(socket, for: exchange, upstream: self)
         connections[ObjectIdentifier(connection)] = connection

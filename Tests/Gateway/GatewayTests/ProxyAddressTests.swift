@@ -137,7 +137,7 @@ import Testing
     // MARK: What clients say of proxies
 
     /// The fields that the application gets from a client at this address.
-    private func relayed(_ fields: [String], from client: String) throws -> HeaderFields {
+    private func proxied(_ fields: [String], from client: String) throws -> HeaderFields {
         let text = (["GET /proxy/n/ HTTP/1.1", "Host: node"] + fields + ["", ""])
             .joined(separator: "\r\n")
         let now = MonotonicClock.now
@@ -158,13 +158,13 @@ import Testing
     @Test func `a client at a public address cannot speak for a proxy`() throws {
         let names = ["X-Forwarded-Host", "X_Forwarded_Host", "X-Forwarded-Ssl", "X-Real-IP"]
         let forged = names.map { "\($0): forged" } + ["Forwarded: host=forged"]
-        let fields = try relayed(forged, from: "192.0.2.7")
+        let fields = try proxied(forged, from: "192.0.2.7")
         #expect(!fields.contains { $0.value.contains("forged") })
         #expect(fields.values(of: "Forwarded") == [#"for=192.0.2.7;host="node";proto=http"#])
     }
 
     @Test func `behind a proxy both kinds of fields name the same host`() throws {
-        let fields = try relayed(["X-Forwarded-Host: web", "Forwarded: for=a"], from: "10.0.0.1")
+        let fields = try proxied(["X-Forwarded-Host: web", "Forwarded: for=a"], from: "10.0.0.1")
         #expect(fields["X-Forwarded-Host"] == "web")
         #expect(
             fields.values(of: "Forwarded") == ["for=a", #"for=10.0.0.1;host="web";proto=http"#]
@@ -173,7 +173,7 @@ import Testing
 
     @Test func `no letter hides a separator of a header`() {
         #expect(throws: Problem.proxyLoop) {
-            try relayed(["Via: 1.1 a\u{600}, 1.1 node1"], from: "10.0.0.1")
+            try proxied(["Via: 1.1 a\u{600}, 1.1 node1"], from: "10.0.0.1")
         }
         #expect((["Accept": "a/\u{600},text/html"] as HeaderFields).acceptsHTML)
         #expect(EntityTag.isFresh(["If-None-Match": "\u{600}, W/\"1\""], tag: "\"1\""))

@@ -24,7 +24,7 @@ final class NodeFeatures: Sendable {
     let monitor: RequestMonitor
     private let trafficRoute: TrafficRoute
     private let reloads = ReloadResult()
-    let relay: RequestProxy
+    let requests: RequestProxy
     let sites: PublicRoute
     let certificates: CertificateDriver
     let announcer: ServiceAnnouncer
@@ -84,7 +84,7 @@ final class NodeFeatures: Sendable {
         monitor = RequestMonitor(log: parts.accessLog)
         traffic = ServiceTraffic(access: access, counts: proxyCounts)
         streams = proxy?.streams ?? StreamLimit()
-        relay = RequestProxy(
+        requests = RequestProxy(
             access: access,
             services: localServices,
             traffic: traffic,
@@ -94,8 +94,8 @@ final class NodeFeatures: Sendable {
             timeout: proxy?.responseTimeout ?? .seconds(65),
             logger: logger
         )
-        forwarder = Forwarder(beside: relay, logger: logger)
-        sites = PublicRoute(relay: relay, monitor: monitor, streams: streams)
+        forwarder = Forwarder(beside: requests, logger: logger)
+        sites = PublicRoute(proxy: requests, monitor: monitor, streams: streams)
         trafficRoute = TrafficRoute(access: access, monitor: monitor, sites: sites)
         certificates = CertificateDriver(
             access,

@@ -32,7 +32,7 @@ extension NodeFeatures {
     private func proxyRoute(for scope: ProxyRoute.Scope) -> ProxyRoute {
         ProxyRoute(
             scope: scope,
-            relay: relay,
+            proxy: requests,
             heads: ProxyHead(name: access.roster.localName),
             takesTokens: admission.takesTokens
         )

@@ -7,7 +7,7 @@ import ServiceRouting
 
 /// The methods that pingd nodes call on each other (docs/internals/lane-protocol.md §8).
 ///
-/// Their callee trusts the calling node: it believes the client's address in a relayed request, and
+/// Their callee trusts the calling node: it believes the client's address in a proxied request, and
 /// the numbers of messages. So a method `pingd.*` is closed to clients without a permission here.
 package enum PeerMethod: String, CaseIterable {
     case deliver = "pingd.deliver"

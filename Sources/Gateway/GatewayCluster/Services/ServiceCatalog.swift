@@ -59,7 +59,7 @@ package struct Service: Sendable {
     package let name: ServiceName
     package let instances: [ServiceInstance]
     package let healthy: [ServiceInstance]
-    /// The instances that the proxy can relay to.
+    /// The instances that the proxy can use.
     package let candidates: Candidates
     private let tcpCandidates: Candidates
 

@@ -170,7 +170,7 @@ package final class AccessPolicy: Sendable {
         return .notPermitted(permission, isTokenAtFault: false)
     }
 
-    /// The service to which a request is relayed; as in the router, a host beats the path.
+    /// The service to which a request is proxied; as in the router, a host beats the path.
     private func requestedService(_ head: RequestHeadInfo) -> String? {
         guard head.group == .send else { return nil }
         if let name = head.fields["Host"].flatMap(service) { return name }

@@ -10,7 +10,7 @@ import Reactor
 import ServiceRouting
 import Synchronization
 
-/// Relays TCP connections: from the listeners of `--forward`, and to this node's `tcp://` services.
+/// Forwards TCP connections from the listeners of `--forward`, and to local `tcp://` services.
 package final class Forwarder: Sendable {
     /// A list of forwards with their sockets, so that `adopt` cannot fail.
     package struct Plan: Sendable {
@@ -30,14 +30,14 @@ package final class Forwarder: Sendable {
     private let refusals = RepeatedWarning()
     private let plan = Mutex(Plan())
 
-    /// Shares the balancers, limits and counts of `relay`.
-    package init(beside relay: RequestProxy, logger: Logger) {
-        access = relay.access
-        traffic = relay.traffic
-        streams = relay.streams
-        monitor = relay.monitor
-        counts = relay.counts
-        self.services = relay.services
+    /// Shares the balancers, limits and counts of `proxy`.
+    package init(beside proxy: RequestProxy, logger: Logger) {
+        access = proxy.access
+        traffic = proxy.traffic
+        streams = proxy.streams
+        monitor = proxy.monitor
+        counts = proxy.counts
+        self.services = proxy.services
         self.logger = logger
     }
 

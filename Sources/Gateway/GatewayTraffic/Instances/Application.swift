@@ -5,7 +5,7 @@ import HTTPClient
 import Reactor
 import Synchronization
 
-/// The program at one address of an instance, with the requests that this node relays to it.
+/// The program at one address of an instance, with the requests that this node proxies to it.
 final class Application: Sendable {
     /// What `LocalServices` has to know, on any thread.
     enum Event: Sendable {

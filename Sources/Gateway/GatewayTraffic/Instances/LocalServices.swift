@@ -33,7 +33,7 @@ package final class LocalServices: Sendable {
     let store: InstanceStore?
     private let state = Mutex(State())
     private let announcer: ServiceAnnouncer
-    /// Gives its limits and counts to the instances; `nil` for a node that relays no requests.
+    /// Gives its limits and counts to the instances; `nil` for a node that proxies no requests.
     let proxy: ProxyBackend?
     private let roster: Roster
     private let logger: Logger
@@ -42,7 +42,7 @@ package final class LocalServices: Sendable {
     private let hasTagRules = Atomic<Bool>(false)
     private let denials = RepeatedWarning()
 
-    /// With `awaitsRules`, nothing is relayed before the first settings.
+    /// With `awaitsRules`, nothing is proxied before the first settings.
     package init(
         announcer: ServiceAnnouncer,
         proxy: ProxyBackend?,
@@ -65,7 +65,7 @@ package final class LocalServices: Sendable {
         state.withLock { try? $0.table.adopt(factory) }
     }
 
-    /// The requests that this node relays to its applications.
+    /// The requests that this node proxies to its applications.
     package var open: Int { table.all.reduce(0) { $0 + $1.open } }
     /// The ids of instances that have expired without a successor, by service.
     var expired: [ServiceName: InstanceID] { table.unrenewed(at: MonotonicClock.now) }

@@ -48,7 +48,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade: Duration = .seconds(3_600)
 
-    private let relay: RequestProxy
+    private let proxy: RequestProxy
     private let order: RequestProxy.Order
     private var record: RequestRecord
     private var client: (any StreamedClient)?
@@ -68,9 +68,9 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         _ order: consuming RequestProxy.Order,
         _ record: consuming RequestRecord,
         wanted: Int = 0,
-        of relay: RequestProxy
+        of proxy: RequestProxy
     ) {
-        self.relay = relay
+        self.proxy = proxy
         self.record = record
         self.wanted = wanted
         body =
@@ -88,9 +88,9 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     func begin(with client: any StreamedClient) {
         self.client = client
-        relay.counts.requests.increment()
+        proxy.counts.requests.increment()
         do throws(Problem) {
-            let course: RequestProxy.Course = try relay.course(of: order)
+            let course: RequestProxy.Course = try proxy.course(of: order)
             place = course.place
             failover = course.failover
             address = client.loop.admit(self)
@@ -116,7 +116,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         guard let loop = client?.loop, let address else { return }
         record.attempts += 1
         record.instance = failover?.attempt?.instance ?? InstanceKey(member)
-        let transport: any RequestTransport = try relay.transport(
+        let transport: any RequestTransport = try proxy.transport(
             of: order.head,
             to: member,
             failover?.attempt,
@@ -147,7 +147,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         attempt.take()?.transport.cancel()
         let problem = failure.problem(at: member, isIdempotent: order.head.method.isIdempotent)
         if let next = failover?.move(after: failure.kind, problem) {
-            record.noteRepeat(after: problem, relay.monitor)
+            record.noteRepeat(after: problem, proxy.monitor)
             return next
         }
         record.noteLastAttempt(problem, failure.kind)
@@ -176,7 +176,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         guard let next = failover?.move(after: failure, problem) else {
             return attempt.transport.withdraw(evenIfSent: isCertain)
         }
-        record.noteRepeat(after: problem, relay.monitor)
+        record.noteRepeat(after: problem, proxy.monitor)
         self.attempt.take()?.transport.cancel()
         self.attempt(at: next)
     }
@@ -200,7 +200,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             fail(.overdue)
         case (.left, .upgraded): finish()
         case (.left, _):
-            relay.counts.failed.increment()
+            proxy.counts.failed.increment()
             record.error = RequestRecord.clientLeft
             finish()
         }
@@ -276,12 +276,12 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         let response: Response = order.front.response(
             head,
             from: failover?.attempt?.instance,
-            through: attempt.isLocal ? nil : relay.access.node.routes.relay(to: attempt.member)
+            through: attempt.isLocal ? nil : proxy.access.node.routes.relay(to: attempt.member)
         )
         let isStream: Bool = head.isStream
         if isStream { place?.becomeEndless() }
         record.status = Int(head.status.code)
-        record.respond(attemptedAt: failover?.attempt?.start, isStream: isStream, relay.monitor)
+        record.respond(attemptedAt: failover?.attempt?.start, isStream: isStream, proxy.monitor)
         failover?.responded(head.status)
         guard isUpgrade else {
             reply = .begun
@@ -309,7 +309,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     // MARK: Slow downloads
 
     private func measureDownload() {
-        guard let loop = client?.loop, let address, relay.disk.share > 0 else { return }
+        guard let loop = client?.loop, let address, proxy.disk.share > 0 else { return }
         loop.schedule(at: loop.now + Download.paceTime) {
             (address.objectOnThisThread as? ProxiedRequest)?.judgeDownload()
         }
@@ -317,7 +317,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     private func judgeDownload() {
         guard let address else { return }
-        let freed: Int = download.endMeasuring(on: relay.disk) { event in
+        let freed: Int = download.endMeasuring(on: proxy.disk) { event in
             address.post { ($0 as? ProxiedRequest)?.receive(spooled: event) }
         }
         consume(freed)
@@ -357,7 +357,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     /// Answers with an error; if the response has begun, closes the connection.
     private func refuse(_ problem: Problem) {
-        relay.counts.failed.increment()
+        proxy.counts.failed.increment()
         record.fail(with: problem)
         if case .awaited = reply {
             let response: Response = order.front.response(for: problem)
@@ -376,7 +376,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         failover = nil
         place = nil
         download = Download()
-        relay.monitor.note(record)
+        proxy.monitor.note(record)
         if let address = address.take() { client?.loop.dismiss(address) }
     }
 }

@@ -117,7 +117,7 @@ package final class ProxyBackend: Sendable {
         guard let target = allowed(head.target) else {
             throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path"))
         }
-        // Only a public listener relays `Host`. Its visitors must not learn this node's name from
+        // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
         let isPublic: Bool = head.fields.contains("Host")
         let address = PublicAddress(forwardedIn: head.fields).map {
@@ -176,7 +176,7 @@ package final class ProxyBackend: Sendable {
     }
 }
 
-/// Counts the requests that were relayed to members, and to the application beside this node.
+/// Counts the requests that were proxied to members, and to the application beside this node.
 package final class ProxyCounts: Sendable {
     final class Number: Sendable {
         private let number = Atomic<UInt64>(0)

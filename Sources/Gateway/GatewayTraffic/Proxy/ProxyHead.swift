@@ -8,11 +8,11 @@ import HTTPServer
 import Reactor
 import TextForms
 
-/// Rewrites the heads of relayed requests and responses.
+/// Rewrites the heads of proxied requests and responses.
 package struct ProxyHead: Sendable {
-    /// Fields that the relayed request has from this node, or not at all.
+    /// Fields that the proxied request has from this node, or not at all.
     ///
-    /// `Forwarded` names the host, and the relayed head has the expectation of its own.
+    /// `Forwarded` names the host, and the proxied head has the expectation of its own.
     private static let replaced: FieldNames = [
         "host", "expect", "http2-settings", "x-forwarded-for", "x-forwarded-host",
         "x-forwarded-proto", "x-forwarded-prefix", "pingd-login",
@@ -28,7 +28,7 @@ package struct ProxyHead: Sendable {
         viaHTTP11 = "1.1 \(token)"
     }
 
-    /// Returns the head that is relayed to the member.
+    /// Returns the head that is proxied to the member.
     ///
     /// - Parameters:
     ///   - request: the client's request.
@@ -36,7 +36,7 @@ package struct ProxyHead: Sendable {
     ///   - hidesToken: whether to remove `Authorization`, which holds a token for this gateway.
     /// - Returns: the request with changed header fields; with `Upgrade` if its connection is to go
     ///   over to another protocol.
-    /// - Throws: if the request must not be relayed.
+    /// - Throws: if the request must not be proxied.
     func request(
         _ request: Request,
         at target: ApplicationTarget,
@@ -48,11 +48,11 @@ package struct ProxyHead: Sendable {
         if hidesToken { fields.remove("Authorization") }
         fields.append("Via", request.version == .http10 ? viaHTTP10 : viaHTTP11)
         addAddresses(request, target.address, to: &fields)
-        return Self.relayed(request, path: target.path, fields)
+        return Self.proxied(request, path: target.path, fields)
     }
 
     /// Completes a head with the request's ID, query, length, and wish for another protocol.
-    static func relayed(_ request: Request, path: String, _ fields: consuming HeaderFields)
+    static func proxied(_ request: Request, path: String, _ fields: consuming HeaderFields)
         -> RequestFrame
     {
         if !fields.contains("X-Request-Id") { fields.append("X-Request-Id", request.id) }

@@ -8,12 +8,12 @@ import Memberlist
 import ServiceRouting
 import TextForms
 
-/// `/proxy/{member}/{path}`: relays any request to the application beside a member.
+/// `/proxy/{member}/{path}`: proxies any request to the application beside a member.
 ///
 /// `/services/{name}/proxy/{path}` and a host like `api.localhost` do the same with a healthy
 /// instance of a service.
 package struct ProxyRoute: Sendable {
-    /// Which requests of a server are relayed.
+    /// Which requests of a server are proxied.
     package enum Scope: Equatable, Sendable {
         case all
         /// Those for this host.
@@ -25,19 +25,19 @@ package struct ProxyRoute: Sendable {
     }
 
     let scope: Scope
-    let relay: RequestProxy
+    let proxy: RequestProxy
     let heads: ProxyHead
     /// Whether `Authorization` is a token for this gateway, which the application must not see.
     let takesTokens: @Sendable () -> Bool
 
     package init(
         scope: Scope,
-        relay: RequestProxy,
+        proxy: RequestProxy,
         heads: ProxyHead,
         takesTokens: @escaping @Sendable () -> Bool
     ) {
         self.scope = scope
-        self.relay = relay
+        self.proxy = proxy
         self.heads = heads
         self.takesTokens = takesTokens
     }
@@ -67,7 +67,7 @@ package struct ProxyRoute: Sendable {
                 return try begin(request, client)
             } catch {
                 let record = RequestRecord(.request(request))
-                return relay.refuse(record, error, with: error.response)
+                return proxy.refuse(record, error, with: error.response)
             }
         }
     }
@@ -78,11 +78,11 @@ package struct ProxyRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let name = request.parameters["member"] ?? ""
-        guard try relay.access.roster.member(named: name).isAddressable else {
+        guard try proxy.access.roster.member(named: name).isAddressable else {
             throw .proxyNotAlive(name)
         }
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
-        return relay.relay(request, client, front: front(request, below: 2), to: .member(name))
+        return proxy.serve(request, client, front: front(request, below: 2), to: .member(name))
     }
 
     private func toService(
@@ -92,18 +92,18 @@ package struct ProxyRoute: Sendable {
         try checkScope(request)
         let service = try service(of: request)
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
-        return relay.relay(request, client, front: front(request, below: 3), to: service)
+        return proxy.serve(request, client, front: front(request, below: 3), to: service)
     }
 
     private func toHost(
         _ request: Request,
         _ client: StreamedExchange
     ) throws(Problem) -> StreamedReply {
-        relay.relay(request, client, front: front(request, below: 0), to: try service(of: request))
+        proxy.serve(request, client, front: front(request, below: 0), to: try service(of: request))
     }
 
     private func service(of request: Request) throws(Problem) -> RequestProxy.Destination {
-        let catalog: ServiceCatalog = relay.access.roster.servicesSoFar
+        let catalog: ServiceCatalog = proxy.access.roster.servicesSoFar
         return .service(try catalog.service(named: request.parameters["name"] ?? "").name)
     }
 

@@ -17,7 +17,7 @@ protocol ClientFront: Sendable {
     /// Whether clients may be slow, so that bodies wait here and not at the application.
     var buffersBodies: Bool { get }
 
-    /// The head for the application; throws if the request must not be relayed.
+    /// The head for the application; throws if the request must not be proxied.
     func head(of request: Request) throws(Problem) -> RequestFrame
     /// The instance that a sticky request wants.
     func key(of request: Request) -> Affinity?
@@ -95,7 +95,7 @@ package final class RequestProxy: Sendable {
         self.services = services
     }
 
-    func relay(
+    func serve(
         _ request: Request,
         _ client: StreamedExchange,
         front: any ClientFront,

@@ -4,7 +4,7 @@ import Messaging
 import Reactor
 import Synchronization
 
-/// Limits the requests and connections that a node relays at once, since they may last for days.
+/// Limits the requests and connections that a node proxies at once, since they may last for days.
 ///
 /// Each holds a descriptor. No service can take all of them, and a part is always left for the API,
 /// the lanes and the journal.

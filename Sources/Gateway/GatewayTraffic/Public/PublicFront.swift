@@ -85,7 +85,7 @@ struct PublicFront: ClientFront {
             isFromProxy ? request.fields["X-Forwarded-Host"] ?? host : host
         )
         fields.append("X-Forwarded-Proto", isSecure ? "https" : "http")
-        return ProxyHead.relayed(request, path: request.path, fields)
+        return ProxyHead.proxied(request, path: request.path, fields)
     }
 
     /// Counts `Via` too, in which 0.4.0 writes the name.

@@ -41,7 +41,7 @@ package final class PublicRoute: Sendable {
     /// Returns the answer to a token of an order for a host.
     typealias ChallengeAnswers = @Sendable (_ host: String, _ token: String) -> String?
 
-    private let relay: RequestProxy
+    private let proxy: RequestProxy
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
     private let challenges = ChallengeFiles()
@@ -51,8 +51,8 @@ package final class PublicRoute: Sendable {
     /// When the listeners may close; `nil` until the node begins to stop.
     private let closing = Mutex<ContinuousClock.Instant?>(nil)
 
-    package init(relay: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
-        self.relay = relay
+    package init(proxy: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
+        self.proxy = proxy
         self.monitor = monitor
         visitors = VisitorQuota(streams.budget)
     }
@@ -113,8 +113,8 @@ package final class PublicRoute: Sendable {
         }
         visitors.adopt(settings)
         let byAddress = Set<ServiceName>(settings.stickiness.filter { $1 == .address }.keys)
-        relay.traffic.stickyForwards.withLock { $0 = byAddress }
-        if !settings.listeners.isEmpty { relay.disk.set(limit: settings.bufferBytes) }
+        proxy.traffic.stickyForwards.withLock { $0 = byAddress }
+        if !settings.listeners.isEmpty { proxy.disk.set(limit: settings.bufferBytes) }
     }
 
     /// How long `withdraw` takes at most.
@@ -151,7 +151,7 @@ package final class PublicRoute: Sendable {
         let rules: Rules = rules.withLock { $0 }
         let path: String = request.path
         if path == rules.settings.readyPath {
-            let isReady: Bool = closing.withLock { $0 == nil } && relay.access.roster.isReady
+            let isReady: Bool = closing.withLock { $0 == nil } && proxy.access.roster.isReady
             return .now(.bare(isReady ? .ok : .serviceUnavailable))
         }
         let found = rules.sites.site(at: request.fields["Host"] ?? "")
@@ -179,7 +179,7 @@ package final class PublicRoute: Sendable {
             }
             let site: SiteKey? = found?.site.keys.first { $0.service == service }
             guard !rules.isPlain, let host = found?.host else {
-                return relay.relay(request, client, front: front, to: .service(service), for: site)
+                return proxy.serve(request, client, front: front, to: .service(service), for: site)
             }
             let pages: ErrorPages = rules.settings.pages
             if !isChallenge, rules.settings.isInMaintenance(host) {
@@ -189,7 +189,7 @@ package final class PublicRoute: Sendable {
             let own: any ClientFront =
                 stickiness == nil && pages.byHost.isEmpty
                 ? front : SiteFront(front, of: request, at: host, to: service, stickiness, pages)
-            return relay.relay(request, client, front: own, to: .service(service), for: site)
+            return proxy.serve(request, client, front: own, to: .service(service), for: site)
         }
     }
 

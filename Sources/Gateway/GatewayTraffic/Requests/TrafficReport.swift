@@ -20,7 +20,7 @@ struct TrafficReport: Equatable, Sendable {
     private static let textLimit: Int = 1_024
 
     var figures: [TrafficKey: RequestFigures] = [:]
-    /// False if the node has relayed more than `figures` shows.
+    /// False if the node has proxied more than `figures` shows.
     var isComplete: Bool = true
     /// `nil` from an earlier release.
     private(set) var sites: [SiteKey: Site]?

@@ -10,7 +10,7 @@ package import Memberlist
 import Reactor
 import ServiceRouting
 
-/// `GET /traffic`: asks the members which requests they have relayed, and adds their figures.
+/// `GET /traffic`: asks the members which requests they have proxied, and adds their figures.
 ///
 /// The figures change with every request, so they are not a part of `GET /services`.
 package final class TrafficRoute: Sendable {
@@ -55,7 +55,7 @@ package final class TrafficRoute: Sendable {
 
     private func collect(_ catalog: ServiceCatalog) async -> TrafficBody {
         let snapshot: MemberSnapshot = access.roster.soFar.snapshot
-        // A member without lanes can relay only to its own instances.
+        // A member without lanes can proxy only to its own instances.
         let hosts = Set<String>(catalog.services.flatMap { $0.instances.map(\.member.name) })
         let others: [Member] = snapshot.members.filter {
             $0.isPresent && !snapshot.isLocal($0) && ($0.hasLanes || hosts.contains($0.name))

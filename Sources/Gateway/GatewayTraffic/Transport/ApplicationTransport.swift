@@ -175,20 +175,20 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     private func receiveHead(_ status: HTTPStatus, _ fields: HeaderFields, _ length: BodyLength?) {
         open?.responded()
         endsWithClose = length == nil && !fields.upgradesToWebSocket
-        var relayed = ResponseFrame(status, fields: fields.forwardable)
-        addresses?.translateResponse(&relayed.fields)
+        var proxied = ResponseFrame(status, fields: fields.forwardable)
+        addresses?.translateResponse(&proxied.fields)
         var awaited: Int = 0
         switch length {
         case _ where status == .switchingProtocols:
-            if let accepted = fields["Upgrade"] { relayed.fields.append("Upgrade", accepted) }
+            if let accepted = fields["Upgrade"] { proxied.fields.append("Upgrade", accepted) }
         case .bytes(let count):
-            relayed.length = count
+            proxied.length = count
             if count <= TransportLimits.shortBytes { awaited = count }
-        case BodyLength.none?: relayed.length = head.method == .head ? Self.length(in: fields) : 0
+        case BodyLength.none?: proxied.length = head.method == .head ? Self.length(in: fields) : 0
         case .chunked, nil: break
         }
-        response = .withheld(Withheld(head: relayed, awaited: awaited))
-        guard relayed.isStream, length != BodyLength.none || status == .switchingProtocols else {
+        response = .withheld(Withheld(head: proxied, awaited: awaited))
+        guard proxied.isStream, length != BodyLength.none || status == .switchingProtocols else {
             return
         }
         place?.becomeEndless()

@@ -179,7 +179,7 @@ extension JournalTransaction {
         if let topic { try noteDeletion(through: number, in: Self.bucket(of: topic)) }
     }
 
-    /// Skips the numbers that the inbox has given since this journal was copied, all below `next`.
+    /// Continues the sequence numbers at `next`; the original of this copy may have used all below.
     ///
     /// Otherwise its readers would take new messages for those that they have read.
     mutating func continueCopy(at next: UInt64) throws(StorageFailure) {

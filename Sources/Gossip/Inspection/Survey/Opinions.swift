@@ -10,7 +10,7 @@ protocol Opinion: Sendable {
     /// Of two that agree, the newer one is kept.
     func isNewer(than other: Self) -> Bool
     /// The bytes of memory that it holds outside itself, roughly.
-    var weight: Int { get }
+    var heapBytes: Int { get }
 }
 
 /// What many members say about many things; each distinct opinion is kept once.
@@ -21,7 +21,7 @@ struct Opinions<Key: Hashable & Sendable, Value: Opinion>: Sendable {
         var value: Value
         var witnesses: WitnessSet
         /// What the variant has added to `bytes`.
-        fileprivate let weight: Int
+        fileprivate let heapBytes: Int
     }
 
     /// The bytes of a variant itself, with its key and its witnesses, roughly.
@@ -39,9 +39,11 @@ struct Opinions<Key: Hashable & Sendable, Value: Opinion>: Sendable {
     private static func add(_ value: Value, by witness: Int, to known: inout [Variant]) -> Int {
         guard !known.contains(where: { $0.witnesses.contains(witness) }) else { return 0 }
         guard let index = known.firstIndex(where: { $0.value.agrees(with: value) }) else {
-            let weight = overhead + value.weight
-            known.append(Variant(value: value, witnesses: WitnessSet([witness]), weight: weight))
-            return weight
+            let heapBytes = overhead + value.heapBytes
+            known.append(
+                Variant(value: value, witnesses: WitnessSet([witness]), heapBytes: heapBytes)
+            )
+            return heapBytes
         }
         known[index].witnesses.insert(witness)
         if value.isNewer(than: known[index].value) { known[index].value = value }
@@ -57,7 +59,7 @@ struct Opinions<Key: Hashable & Sendable, Value: Opinion>: Sendable {
             if let known {
                 variants.values[index][known].witnesses.remove(witness)
                 if variants.values[index][known].witnesses.isEmpty {
-                    bytes -= variants.values[index].remove(at: known).weight
+                    bytes -= variants.values[index].remove(at: known).heapBytes
                 }
                 if variants.values[index].isEmpty { emptied.append(variants.keys[index]) }
             }
@@ -143,7 +145,7 @@ extension ListedMember: Opinion {
     }
 
     func isNewer(than other: Self) -> Bool { incarnation > other.incarnation }
-    var weight: Int { name.text.utf8.count + metadata.count }
+    var heapBytes: Int { name.text.utf8.count + metadata.count }
 }
 
 extension StatePart: Opinion {
@@ -152,14 +154,14 @@ extension StatePart: Opinion {
     }
 
     func isNewer(than other: Self) -> Bool { true }
-    var weight: Int { key.utf8.count + codec.utf8.count }
+    var heapBytes: Int { key.utf8.count + codec.utf8.count }
 }
 
 extension Silence: Opinion {
     func agrees(with other: Self) -> Bool { updated == other.updated }
     func isNewer(than other: Self) -> Bool { false }
 
-    var weight: Int {
+    var heapBytes: Int {
         ([id, author, comment] + matchers).reduce(0) { $0 + 16 + $1.utf8.count }
     }
 }
@@ -175,7 +177,7 @@ extension PartitionEntry: Opinion {
         )
     }
 
-    var weight: Int { owner?.utf8.count ?? 0 }
+    var heapBytes: Int { owner?.utf8.count ?? 0 }
 }
 
 /// An instance of a ring, as one look has found it.
@@ -202,7 +204,7 @@ package struct SeenInstance: Opinion {
         (instance.heartbeat, age) > (other.instance.heartbeat, other.age)
     }
 
-    var weight: Int {
+    var heapBytes: Int {
         4 * instance.tokens.count + instance.id.utf8.count + instance.address.utf8.count
             + instance.zone.utf8.count
     }

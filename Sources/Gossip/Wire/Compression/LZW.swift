@@ -16,7 +16,7 @@ struct LZWDecoder {
 
     /// The strings of the codes from 258 on.
     private var entries: [Stretch] = []
-    private var high = LZWCode.end
+    private var lastCode = LZWCode.end
     private var width = LZWCode.leastWidth
     /// The string of the last code; `nil` after a clear code, and while the table is full.
     private var previous: Stretch?
@@ -57,7 +57,7 @@ struct LZWDecoder {
 
     private mutating func reset() {
         entries.removeAll(keepingCapacity: true)
-        high = LZWCode.end
+        lastCode = LZWCode.end
         width = LZWCode.leastWidth
         previous = nil
     }
@@ -103,12 +103,12 @@ struct LZWDecoder {
     }
 
     private mutating func advance() {
-        high += 1
-        guard high == 1 << width else { return }
+        lastCode += 1
+        guard lastCode == 1 << width else { return }
         if width < LZWCode.greatestWidth {
             width += 1
         } else {
-            high = LZWCode.last
+            lastCode = LZWCode.last
             previous = nil
         }
     }
@@ -123,7 +123,7 @@ struct LZWEncoder {
 
     private var table: LZWTable
     /// The last code that was assigned.
-    private var high = LZWCode.end
+    private var lastCode = LZWCode.end
     private var width: UInt32 = LZWCode.leastWidth
 
     static func encode(_ input: [UInt8]) -> [UInt8] {
@@ -160,18 +160,18 @@ struct LZWEncoder {
         let slot = table.slot(of: pair)
         if let longer = table.code(at: slot) { return longer }
         emit(code)
-        if advance() { table.record(high, for: pair, at: slot) }
+        if advance() { table.record(lastCode, for: pair, at: slot) }
         return UInt32(byte)
     }
 
     /// Assigns the next code; `false`: the table was full and has been cleared.
     private mutating func advance() -> Bool {
-        high += 1
-        if high == 1 << width { width += 1 }
-        guard high == LZWCode.last else { return true }
+        lastCode += 1
+        if lastCode == 1 << width { width += 1 }
+        guard lastCode == LZWCode.last else { return true }
         emit(LZWCode.clear)
         table.clear()
-        high = LZWCode.end
+        lastCode = LZWCode.end
         width = LZWCode.leastWidth
         return false
     }

@@ -53,15 +53,15 @@ package enum MessagePackContainer: Equatable, Sendable {
 extension MessagePackWriter {
     /// Writes the head of a map of any size.
     package mutating func map(pairs: Int) {
-        head(pairs, short: 0x80, long: 0xDE)
+        writeHead(pairs, short: 0x80, long: 0xDE)
     }
 
     /// Writes the head of a list of any size.
     package mutating func array(_ count: Int) {
-        head(count, short: 0x90, long: 0xDC)
+        writeHead(count, short: 0x90, long: 0xDC)
     }
 
-    private mutating func head(_ count: Int, short: UInt8, long: UInt8) {
+    private mutating func writeHead(_ count: Int, short: UInt8, long: UInt8) {
         switch count {
         case 0...15: raw([short | UInt8(count)])
         case 16...0xFFFF: bigEndian(long, UInt64(count), width: 2)
@@ -79,7 +79,7 @@ extension MessagePackWriter {
     /// Writes a byte string; an empty one as nil, which means the same (protocol §3).
     package mutating func byteString(_ value: [UInt8]) {
         guard !value.isEmpty else { return null() }
-        head(ofBytes: value.count)
+        writeHead(ofBytes: value.count)
         raw(value)
     }
 

@@ -58,7 +58,7 @@ package struct MessagePackWriter {
     mutating func field(_ key: FieldKey, _ value: [UInt8]) {
         self.key(key)
         guard !value.isEmpty else { return bytes.append(0xC0) }
-        head(ofBytes: value.count)
+        writeHead(ofBytes: value.count)
         bytes.append(contentsOf: value)
     }
 
@@ -68,11 +68,11 @@ package struct MessagePackWriter {
     }
 
     mutating func text(_ utf8: UnsafeBufferPointer<UInt8>) {
-        head(ofBytes: utf8.count)
+        writeHead(ofBytes: utf8.count)
         bytes.append(contentsOf: utf8)
     }
 
-    mutating func head(ofBytes count: Int) {
+    mutating func writeHead(ofBytes count: Int) {
         switch count {
         case 0...31: bytes.append(0xA0 | UInt8(count))
         case 32...0xFFFF: bigEndian(0xDA, UInt64(count), width: 2)

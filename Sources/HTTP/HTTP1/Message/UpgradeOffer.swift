@@ -8,7 +8,7 @@ package struct UpgradeOffer: Equatable, Sendable {
     /// Each is a name, and perhaps a slash and a version.
     private let protocols: [String]
 
-    /// Takes the value of `Upgrade`; `nil` if it offers nothing that a proxy may relay.
+    /// Takes the value of `Upgrade`; `nil` if it offers nothing that a proxy may pass on.
     package init?(_ value: String?) {
         guard let value else { return nil }
         protocols = Self.protocols(in: value).filter { text in

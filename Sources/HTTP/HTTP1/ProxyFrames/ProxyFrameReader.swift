@@ -194,7 +194,7 @@ package struct ProxyFrameReader: Sendable {
     }
 }
 
-/// The events of a relayed message, in this order; the last one is `end` or `refusal`.
+/// The events of a proxied message, in this order; the last one is `end` or `refusal`.
 package enum ProxyEvent: Equatable, Sendable {
     case request(RequestFrame)
     /// The remote node asks for the body of the request.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The frames of an HTTP message that one node relays to another (lane protocol §8).
+/// The frames of an HTTP message that one node proxies to another (lane protocol §8).
 ///
 /// A frame is one byte of type, four bytes of length, and the contents.
 package enum ProxyFrameType: UInt8, Sendable {
@@ -13,7 +13,7 @@ package enum ProxyFrameType: UInt8, Sendable {
     case proceed = 6
 }
 
-/// The head of a relayed request.
+/// The head of a proxied request.
 package struct RequestFrame: Equatable, Sendable {
     package var method: HTTPMethod
     /// The percent-encoded path and query.
@@ -42,7 +42,7 @@ package struct RequestFrame: Equatable, Sendable {
     }
 }
 
-/// The head of a relayed response.
+/// The head of a proxied response.
 package struct ResponseFrame: Equatable, Sendable {
     package var status: HTTPStatus
     package var fields: HeaderFields
@@ -75,7 +75,7 @@ extension HeaderFields {
     /// The fields that an intermediary forwards: those that do not concern this connection, are not
     /// named by `Connection`, and are not called by one of `names`, which are in lower case.
     ///
-    /// `Content-Length` is left out, because the length travels in the head of the relayed message.
+    /// `Content-Length` is left out, because the length travels in the head of the proxied message.
     /// `TE` is reduced to `trailers`. The result shares the bytes of these fields.
     package func forwardable(except names: FieldNames) -> HeaderFields {
         let span = storage.span

@@ -12,7 +12,7 @@ package struct ProxyRefusal: Error, Equatable, Sendable {
         case timeout = 4
         /// The upstream's response is malformed or incomplete.
         case broken = 5
-        /// The node relays too many requests.
+        /// The node proxies too many requests.
         case overloaded = 6
         /// The request cannot be sent in HTTP/1.1.
         case invalidRequest = 7

@@ -296,7 +296,7 @@ package struct ServerConnection: ~Copyable, Sendable {
     /// Drops the written part of `output` when it is longer than the rest, so that a peer which
     /// never takes everything cannot make `output` grow without end.
     ///
-    /// Each written byte moves at most one other.
+    /// The rest is no longer than what was written, so all copying takes linear time.
     private mutating func dropWritten() {
         guard written >= limits.unsentBytes, written >= unsentCount else { return }
         let ofOutput = min(written, output.count)

@@ -165,7 +165,7 @@ struct RecentHeads {
 
     private var entries: [Entry] = []
     private var oldest = 0
-    /// The last request that was relayed, which is kept when it comes again.
+    /// The last request that was proxied, which is kept when it comes again.
     private var lastRelayed: RequestHead?
 
     private static let capacity = 8
@@ -182,7 +182,7 @@ struct RecentHeads {
     /// Keeps a head that has a handler, in place of the oldest.
     ///
     /// A page of an application behind the proxy has dozens of heads, which come once each and
-    /// would take the places of those that clients repeat. So a relayed request must come twice in
+    /// would take the places of those that clients repeat. So a proxied request must come twice in
     /// a row.
     mutating func keep(_ dispatch: RoutedRequest, admissionVersion: UInt64) {
         guard let count = dispatch.head.byteCount, count <= Self.largest else { return }

@@ -4,7 +4,7 @@ import Determinism
 
 /// Bounds the memory of the responses that wait for clients, on one loop.
 ///
-/// Each relayed response may have a window here, and thousands of clients may stop reading at once.
+/// Each proxied response may have a window here, and thousands of clients may stop reading at once.
 struct SlowReaders {
     private let limit: Int
     private var readers: [SessionID: (bytes: Int, lastWrite: Instant)] = [:]

@@ -72,8 +72,8 @@ final class NodeCalls {
             budget: call.budget,
             handle: CallHandle(id, on: loop.remote)
         )
-        // The large grants of a gateway are for what it relays.
-        let isPlain: Bool = node.delegate?.relayMethods.contains(call.method) != true
+        // The large grants of a gateway are for what it proxies.
+        let isPlain: Bool = node.delegate?.proxyMethods.contains(call.method) != true
         let isSurplus: Bool = isPlain && peer.plainCalls >= LanePool.settings.grants.calls
         let observer: CallObserver = isSurplus ? Self.refuse(incoming) : observer(for: incoming)
         let endpoint = CallEndpoint(id, observer, on: peer, of: self)

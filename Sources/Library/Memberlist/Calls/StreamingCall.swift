@@ -73,7 +73,7 @@ final class ClientCall: Sendable {
     /// Returns the error to throw when reading the reply has thrown `error`.
     ///
     /// An error of the closure that writes the body comes first, because it has cancelled the call.
-    func reason(_ error: any Error) -> any Error {
+    func cause(of error: any Error) -> any Error {
         guard let error = error as? CallError, error == .cancelled else { return error }
         return writeError.withLock { $0 } ?? error
     }

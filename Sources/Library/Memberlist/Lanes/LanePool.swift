@@ -135,7 +135,7 @@ final class LanePool {
             from: node.name,
             to: member.name,
             epoch: newEpoch(),
-            settings: node.delegate?.relayMethods.isEmpty == false
+            settings: node.delegate?.proxyMethods.isEmpty == false
                 ? Self.gatewaySettings : Self.settings,
             seed: generator.next(),
             journal: formerPositions[member.name]

@@ -27,7 +27,7 @@ final class PeerLane: DeadlineHandler {
     /// The calls on the lane, those of this node and those of the peer.
     var calls: [LaneCallID: CallEndpoint] = [:]
     var shares = CallShares()
-    /// The peer's open calls, but for those of `NodeDelegate.relayMethods`.
+    /// The peer's open calls, but for those of `NodeDelegate.proxyMethods`.
     var plainCalls: Int = 0
     /// Calls and replies for which the lane had no room, oldest first.
     private var stalled: Deque<CallEndpoint> = []

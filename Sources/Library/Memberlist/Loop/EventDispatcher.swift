@@ -32,7 +32,7 @@ final class EventDispatcher {
     ///   - path: whether the message came in a packet or a stream.
     func deliver(_ payload: [UInt8], from source: Endpoint?, by path: MessagePath) {
         guard !node.serf.take(payload, by: path) else { return }
-        if path == .packet, let source { node.relay.receive(payload, from: source) }
+        if path == .packet, let source { node.rebroadcaster.receive(payload, from: source) }
         let name: String? =
             path == .packet ? source.flatMap { senders.name(at: $0, node.participant) } : nil
         let message = ReceivedMessage(

@@ -48,7 +48,7 @@ final class NodeLoop {
     private(set) lazy var confirmations = JoinConfirmations(self)
     private(set) lazy var acceptance = AddressAcceptance(self)
     private(set) lazy var tables = TableReader(self)
-    private(set) lazy var relay = Rebroadcaster(self)
+    private(set) lazy var rebroadcaster = Rebroadcaster(self)
     private(set) lazy var notificationOrder = NotificationOrder(self)
     private(set) lazy var departure = Departure(self)
     private(set) lazy var requests = ParticipantRequests(self)
@@ -220,7 +220,7 @@ final class NodeLoop {
         loop.atEndOfTurn { [self] in
             confirmations.acceptIfGossipHasArrived()
             isFlushScheduled = false
-            relay.flush()
+            rebroadcaster.flush()
             packets.flush()
             publishIfChanged()
             if let swiftMetrics, swiftMetrics.healthScore != inspect({ $0.healthScore }) {

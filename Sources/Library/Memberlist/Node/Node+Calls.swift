@@ -86,7 +86,7 @@ extension Node {
                 try await call.bodies.inbound.opened()
                 return try await reply(CallBody(buffer: call.bodies.inbound))
             } catch {
-                throw call.reason(error)
+                throw call.cause(of: error)
             }
         }
     }

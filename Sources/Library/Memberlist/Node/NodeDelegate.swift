@@ -30,7 +30,7 @@ package protocol NodeDelegate: Sendable {
     /// stored it; otherwise it ends as `sent`.
     var confirmsOwnMessages: Bool { get }
     /// The methods that take calls by the thousand, and limit them themselves.
-    var relayMethods: [String] { get }
+    var proxyMethods: [String] { get }
 
     /// Returns the last position of a peer's messages that is stored, when a lane begins.
     func storedPosition(of peer: String) -> LanePosition?
@@ -56,7 +56,7 @@ package protocol NodeDelegate: Sendable {
 extension NodeDelegate {
     package var hasRoomForMessages: Bool { true }
     package var confirmsOwnMessages: Bool { false }
-    package var relayMethods: [String] { [] }
+    package var proxyMethods: [String] { [] }
 
     package func receive(
         own messages: [ReceivedMessage],

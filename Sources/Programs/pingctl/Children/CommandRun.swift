@@ -53,7 +53,7 @@ struct CommandRun {
         return said
     }
 
-    /// Carries the command on to its end, and passes its output on.
+    /// Waits until the command has ended, and passes its output on.
     mutating func finish(
         in pool: TransferPool,
         _ console: Console

@@ -9,7 +9,7 @@ import Synchronization
 final class TransferPool {
     /// Connections to a node at once; more requests wait for one of them.
     ///
-    /// A node allows one address more, but has other clients too.
+    /// A node allows more from one address, but other clients may share that address.
     private static let connectionLimit = 16
     /// The longest that libcurl is told to wait at once.
     private static let longestWait = Duration.seconds(600)

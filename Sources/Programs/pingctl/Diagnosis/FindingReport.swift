@@ -16,7 +16,7 @@ struct FindingReport {
         self.now = now
     }
 
-    /// Adds a line without a finding; `colour` is for the words in front.
+    /// Adds a line without a finding; `colour` is that of the label.
     mutating func add(_ sentence: String, behind label: String, colour: Table.Colour? = nil) {
         page.add(sentence, behind: label, colour: colour)
     }

@@ -33,8 +33,8 @@ protocol LineDestination {
         complain: (String) -> Void
     ) throws(PingctlError)
     func showTotals(in session: CommandContext)
-    /// Says what has become of the lines up to `last`, and of the batch named `doubtful`.
-    func outcome(through last: Int?, doubtful: String?) -> String?
+    /// Says what has become of the lines up to `last`, and of the batch named `unansweredBatch`.
+    func outcome(through last: Int?, unansweredBatch: String?) -> String?
 }
 
 /// `pingctl send --lines`: sends each line of the input as a message or a job.
@@ -58,7 +58,7 @@ struct LineSender<Destination: LineDestination> {
     /// The last line of the batches that the node has answered.
     private var lastAnswered: Int?
     /// The name of the batch that the node may have, although it has not said so.
-    private var doubtful: String?
+    private var unansweredBatch: String?
 
     init(to destination: Destination, _ pool: TransferPool, _ session: CommandContext) {
         self.destination = destination
@@ -132,14 +132,14 @@ struct LineSender<Destination: LineDestination> {
         try destination.add(answer, of: batch) { [session] in Self.complain($0, session, &progress)
         }
         lastAnswered = batch.last
-        doubtful = nil
+        unansweredBatch = nil
         lines.removeFirst(batch.count)
         batchLines = min(2 * batchLines, Self.lineLimit)
     }
 
     private mutating func post(_ batch: LineBatch) -> BatchAnswer<Destination.Body>? {
         let answer = destination.post(batch) { [session] in Self.complain($0, session, &progress) }
-        doubtful = destination.isInDoubt ? batch.name : nil
+        unansweredBatch = destination.isInDoubt ? batch.name : nil
         return answer
     }
 
@@ -150,7 +150,7 @@ struct LineSender<Destination: LineDestination> {
         let place: String = lastAnswered.map { "after line \($0)" } ?? "at the beginning"
         let parts: [String?] = [
             "stopped \(place) of \(input.name)",
-            destination.outcome(through: lastAnswered, doubtful: doubtful),
+            destination.outcome(through: lastAnswered, unansweredBatch: unansweredBatch),
             canGoOn ? destination.resumption : nil,
         ]
         session.console.complain(parts.compactMap { $0 }.joined(separator: "; "))

@@ -54,8 +54,8 @@ struct MessageLines: LineDestination {
 
     func showTotals(in session: CommandContext) { totals.show(in: session) }
 
-    func outcome(through last: Int?, doubtful: String?) -> String? {
-        doubtful.map { "\($0) may have been sent" }
+    func outcome(through last: Int?, unansweredBatch: String?) -> String? {
+        unansweredBatch.map { "\($0) may have been sent" }
     }
 
     /// Returns what has become of a batch; throws if the run cannot go on.

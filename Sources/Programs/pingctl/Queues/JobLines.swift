@@ -73,11 +73,13 @@ struct JobLines: LineDestination {
         )
     }
 
-    func outcome(through last: Int?, doubtful: String?) -> String? {
+    func outcome(through last: Int?, unansweredBatch: String?) -> String? {
         let stored: String? = last.map {
             $0 == 1 ? "line 1 is stored" : "lines 1 to \($0) are stored"
         }
-        let parts: [String] = [stored, doubtful.map { "\($0) may be stored" }].compactMap { $0 }
+        let parts: [String] = [stored, unansweredBatch.map { "\($0) may be stored" }].compactMap {
+            $0
+        }
         guard !parts.isEmpty else { return "this run has stored no line" }
         // An earlier run with the same key may have come further.
         return parts.joined(separator: ", ")

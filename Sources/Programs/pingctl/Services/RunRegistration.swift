@@ -104,7 +104,7 @@ struct RunRegistration {
                 return console.complain(DrainCommand.sentence(open: answer.body.open, after: wait))
             } catch {
                 if case .problem(let problem) = error, problem.status == 404 { return }
-                // A node that is leaving still relays its open requests.
+                // A node that is leaving still proxies its open requests.
                 guard error.exitStatus == .tryAgain, deadline > .now else {
                     return console.complain("\(error.problem(at: nil)); stopping without a drain")
                 }

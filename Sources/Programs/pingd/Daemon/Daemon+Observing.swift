@@ -34,6 +34,7 @@ extension Daemon {
         let gateway: Gateway
         do {
             gateway = try Gateway.start(core)
+            gateway.logListeners()
         } catch {
             throw StartFailure(error)
         }

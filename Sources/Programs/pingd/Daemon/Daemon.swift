@@ -134,6 +134,7 @@ struct Daemon: Sendable {
         gateway.note(isReloaded: reportCertificates(of: configuration))
         gateway.forwarder?.adopt(try configuration.prepareForwards(at: gateway))
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
+            gateway.logListeners()
             return gateway
         }
         throw StartFailure(sentence: "service: \(reason)", exitStatus: .system)
