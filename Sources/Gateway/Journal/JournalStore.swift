@@ -42,7 +42,7 @@ package final class JournalStore: Sendable {
         firstSequence: UInt64 = 1,
         clock: @escaping @Sendable () -> ClockReading = { .now }
     ) throws(JournalError) {
-        let file = try JournalFile(directory: directory, limits: limits)
+        var file = try JournalFile(directory: directory, limits: limits)
         let now = clock()
         let fresh = JournalState(identity: identity, firstSequence: firstSequence, wall: now.wall)
         let start = try file.prepare(for: member, fresh: fresh, at: now)

@@ -5,9 +5,9 @@ import Synchronization
 
 /// Carries out the operations of the queue, many in one transaction; lives on the journal's thread.
 final class Writer {
-    private let file: JournalFile
+    private var file: JournalFile
     /// Where the files lay when the journal was opened.
-    private let place: FilePlace
+    private var place: FilePlace
     private let queue: JournalQueue
     private let limits: JournalLimits
     private let run: UInt64
@@ -19,11 +19,12 @@ final class Writer {
 
     init(
         _ file: consuming JournalFile,
-        _ start: JournalFile.Start,
+        _ start: JournalStart.Outcome,
         queue: JournalQueue,
         limits: JournalLimits
     ) {
         place = file.place
+        if file.isStartOwed { trouble = .diskFull(file: file.path) }
         self.file = file
         state = start.state
         savedClock = start.state.clock
@@ -111,8 +112,13 @@ final class Writer {
         isWriting: Bool,
         diskRoom: Int = .max
     ) throws(JournalError) -> [QueuedOperation.Completion] {
-        try file.access { connection throws(StorageFailure) in
-            try connection.begin(writing: isWriting)
+        if isWriting, file.isStartOwed {
+            defer { place = file.place }
+            try file.storeOwedStart()
+        }
+        var next: JournalState = state
+        let completions = try file.transact(isWriting: isWriting) {
+            connection throws(StorageFailure) in
             var transaction = JournalTransaction(
                 connection: connection,
                 limits: limits,
@@ -130,11 +136,12 @@ final class Writer {
                 try transaction.trimInbox()
                 try transaction.state.save(connection, over: state.consumers)
             }
-            try connection.commit()
-            state = transaction.state
-            if isWriting { savedClock = state.clock }
+            next = transaction.state
             return completions
         }
+        state = next
+        if isWriting { savedClock = state.clock }
+        return completions
     }
 
     /// Throws if no message could be stored now; after a failure it tries a write.

@@ -8,6 +8,7 @@ import Testing
 
 @testable import Gateway
 @testable import GatewayCluster
+@testable import GatewayHealth
 @testable import GatewayMessages
 @testable import GatewayRequests
 @testable import Memberlist
@@ -44,6 +45,33 @@ import Testing
             }
         }
         #expect(roster.soFar.snapshot.members.map(\.name) == ["db", "web"])
+    }
+
+    @Test(arguments: [true, false])
+    func `a holder's jobs stay missed when Serf turns its death into a leave`(hasDied: Bool) {
+        let source = Source()
+        let roster = Roster(source, history: MemberHistory())
+        let directory = HolderDirectory(roster, ownRun: nil)
+        let tags = NodeAdvertisement.metadata(tags: [], nil, jobs: JobTag(.holding, run: 1))
+        let states: [Member.State] = [hasDied ? .dead : .alive, .left, .alive]
+        var absent: [[String]?] = []
+        for (step, state) in states.enumerated() {
+            let holder = Member("web", state, meta: String(decoding: tags, as: UTF8.self))
+            // The source counts its members for a version.
+            source.members.update { $0 = (0...step).map { Member("db\($0)") } + [holder] }
+            roster.nodeHasPublished()
+            absent.append(directory.view?.absent)
+        }
+        #expect(absent == (hasDied ? [["web"], ["web"], []] : [[], [], []]))
+    }
+
+    @Test func `a cluster forms while members keep coming, and not when one node restarts`() {
+        let atOnce = [Int64](repeating: 0, count: 500)
+        let later = (1...33).map { Int64(2_000 + $0) }
+        #expect(!OwnFindings.isForming(arrivals: atOnce, at: 5_000))
+        #expect(OwnFindings.isForming(arrivals: atOnce + later, at: 5_000))
+        #expect(!OwnFindings.isForming(arrivals: atOnce + later.dropLast(), at: 5_000))
+        #expect(!OwnFindings.isForming(arrivals: atOnce + later, at: 63_000))
     }
 
     @Test func `it serves the members and their changes, and no route that acts`() async throws {

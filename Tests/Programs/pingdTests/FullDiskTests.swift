@@ -67,14 +67,72 @@ struct FullDiskTests {
         #expect(try receiver.inboxCount == delivered + 1)
 
         // A disk that another program fills is reported before a message fails.
-        let file = open(filler, O_CREAT | O_WRONLY | O_CLOEXEC, 0o600)
-        while write(file, payload, payload.utf8.count) > 0 {}
-        close(file)
+        fill(filler)
         #expect(try receiver.ask("GET /readyz").status == 503)
         for program in [sender.program, receiver.program] {
             program.send(signal: SIGTERM)
             #expect(try program.waitForExit() == 0)
         }
+    }
+
+    @Test(
+        .whenAsked,
+        .enabled(if: TestRun.hasNamespaces, "needs root, and unshare of the package util-linux"),
+        arguments: [SIGTERM, SIGKILL]
+    )
+    func `a node starts on a full disk, reads what it has, and goes on with room`(signal: Int32)
+        throws
+    {
+        let place = try Temporary.folder().path
+        let script = """
+            mount --make-rprivate / && mount -t tmpfs -o size=16m tmpfs "$1" &&
+            echo mounted && exec sleep 600
+            """
+        let disk = try TestProgram(path: "/usr/bin/unshare")
+            .start(["--mount", "sh", "-c", script, "sh", place])
+        try #require(disk.output.wait(for: "mounted") != nil)
+        let inside = "/proc/\(disk.pid)/root\(place)"
+        var node = try NodeProcess(
+            "one",
+            ["--data-dir", place + "/data"],
+            at: Place(entry: ["nsenter", "--mount", "--target", "\(disk.pid)"])
+        )
+        let job = #"{"text":"a"}"#
+        try node.wait(for: "GET /readyz") { $0.status == 200 }
+        #expect(try node.ask("POST /queues/q/jobs", body: job).status == 200)
+        let message = #"{"to":"one","text":"a","wait":"delivered"}"#
+        #expect(try node.ask("POST /send", body: message).status == 200)
+
+        for _ in 1...2 {
+            node.program.send(signal: signal)
+            _ = try node.program.waitForExit()
+            // What the node frees does not become its own, as when root has taken the last blocks.
+            unlink(inside + "/data/journal.sqlite-shm")
+            fill(inside + "/filler")
+            node = try node.restarted()
+            #expect(try node.inboxCount == 1)
+            #expect(signal == SIGKILL || node.program.errors.text.contains("stores nothing"))
+            // Closing a log that a kill has left makes room.
+            if signal == SIGKILL { fill(inside + "/filler") }
+            try node.wait(for: "GET /status?local=true") { $0.body.contains("journal-failing") }
+            #expect(try node.ask("POST /queues/q/jobs", body: job).status != 200)
+        }
+
+        #expect(unlink(inside + "/filler") == 0)
+        try node.wait(for: "GET /readyz") { $0.status == 200 }
+        try eventually { try node.ask("POST /queues/q/jobs", body: job).status == 200 }
+        #expect(try node.ask("POST /send", body: message).status == 200)
+        #expect(try node.ask("GET /backup").status == 200)
+        let again = try node.restarted()
+        #expect(try again.inboxCount == 2)
+        try again.wait(for: "GET /queues/q") { (try? $0.decoded(QueueBody.self))?.waiting == 2 }
+    }
+
+    private func fill(_ path: String) {
+        let file = open(path, O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0o600)
+        let block = [UInt8](repeating: 0, count: 4_096)
+        while write(file, block, block.count) > 0 {}
+        close(file)
     }
 }
 

@@ -87,6 +87,10 @@ extension NodeProcess {
         #expect(try cluster.front.add(51...51).copies == 1)
         let lost = try cluster.front.queue()
         #expect(lost.waiting == 51 && lost.onOneDisk == 51 && lost.notKnown == [first.name])
+        try eventually("a warning against forgetting the holder") {
+            let preview = try cluster.front.ask("GET /members/\(first.name)/forget/preview")
+            return (try? preview.decoded(ForgetPreviewBody.self))?.mayHaveJobs == true
+        }
         let refusal = try cluster.front.ask(
             "POST /queues/q/jobs?minCopies=2",
             body: #"{"text":""}"#

@@ -129,7 +129,12 @@ final class NodeFeatures: Sendable {
             { [certificates] in certificates.readings },
             { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
-        forgetting = ForgetRoute(access: access, history: parts.history, outbox: outbox)
+        forgetting = ForgetRoute(
+            access: access,
+            history: parts.history,
+            outbox: outbox,
+            queues: queues
+        )
         own = SelfRoute(
             access: access,
             server: server,

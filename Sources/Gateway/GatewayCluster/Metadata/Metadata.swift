@@ -89,9 +89,9 @@ struct MemberMetadata {
         members.first { $0.isCalled(FindingTag.name) }?.value.string.flatMap { FindingTag($0) }
     }
 
-    var certificates: String? { members.first { $0.isCalled(CertificateTag.name) }?.value.string }
-
-    var sites: String? { members.first { $0.isCalled(SiteTag.name) }?.value.string }
+    subscript(tag: GatewayTag) -> String? {
+        members.first { $0.isCalled(tag.rawValue) }?.value.string
+    }
 
     /// The tags that have a text, in their order; nested ones have none.
     var tags: [(key: String, text: String)] {
@@ -118,9 +118,9 @@ package struct OwnMetadata: Equatable, Sendable {
     package var jobs: JobTag?
     /// If it has no room, other members ask this node for its findings.
     package var findings: FindingTag?
-    /// The value of `SiteTag`; is the first to be left out.
+    /// The value of `GatewayTag.sites`; is the first to be left out.
     package var sites: String?
-    /// The value of `CertificateTag`.
+    /// The value of `GatewayTag.certificates`.
     private var certificates: String?
     /// Less than `limitBytes` once the node has said that its packets are too small for that.
     var roomBytes: Int = Self.limitBytes
@@ -196,10 +196,12 @@ package struct OwnMetadata: Equatable, Sendable {
             members.append(JSONTree.Member(key: FindingTag.name, value: .string(findings.value)))
         }
         if let sites {
-            members.append(JSONTree.Member(key: SiteTag.name, value: .string(sites)))
+            members.append(JSONTree.Member(key: GatewayTag.sites.rawValue, value: .string(sites)))
         }
         if let certificates {
-            members.append(JSONTree.Member(key: CertificateTag.name, value: .string(certificates)))
+            members.append(
+                JSONTree.Member(key: GatewayTag.certificates.rawValue, value: .string(certificates))
+            )
         }
         if let services {
             members.append(JSONTree.Member(key: ServiceTag.name, value: .string(services)))
@@ -284,7 +286,8 @@ package struct NodeAdvertisement: Equatable, Sendable {
     package static let key = PingdTag.name
     /// The tags that only pingd itself may set.
     package static let reservedKeys: [String] = [
-        key, ServiceTag.name, JobTag.name, CertificateTag.name, FindingTag.name, SiteTag.name,
+        key, ServiceTag.name, JobTag.name, GatewayTag.certificates.rawValue, FindingTag.name,
+        GatewayTag.sites.rawValue,
     ]
 
     let hasLanes: Bool

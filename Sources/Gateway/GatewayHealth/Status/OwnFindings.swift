@@ -25,9 +25,6 @@ package final class OwnFindings: Sendable {
     ///
     /// So findings that come and go at all members cannot crowd out the gossip about failures.
     private static let tagTime: Duration = .milliseconds(300)
-    /// The cluster counts as forming while more members than this are newer than a minute.
-    private static let formingMembers: Int = 32
-    private static let formingTime: Int64 = 60_000
 
     let examination: SelfExamination
     private let editor: MetadataEditor
@@ -98,10 +95,18 @@ package final class OwnFindings: Sendable {
         guard !shared.findings.isEmpty, shared.findings.allSatisfy(\.mayComeFromLoad) else {
             return false
         }
-        let recent: Int = found.roster.members.count {
-            $0.state == .alive && now - $0.sinceUnixMilliseconds < formingTime
+        let others = found.roster.members.filter {
+            $0.state == .alive && $0.name != found.report.name
         }
-        return recent > formingMembers
+        return isForming(arrivals: others.map(\.sinceUnixMilliseconds), at: now)
+    }
+
+    /// Whether more than 32 members have come in the last minute, by their times in milliseconds.
+    ///
+    /// Those of the first second do not count: they were there when this node joined.
+    static func isForming(arrivals: [Int64], at now: Int64) -> Bool {
+        guard let join = arrivals.min() else { return false }
+        return arrivals.count { $0 > max(join + 1_000, now - 60_000) } > 32
     }
 
     /// A node that has started without the tag gets none; the others ask it each time.
@@ -111,22 +116,21 @@ package final class OwnFindings: Sendable {
         let isDue = state.tagChange.map { now - $0 >= Self.tagTime * members } ?? true
         guard isDue || tag.rank > present.rank else { return }
         state.tagChange = now
-        // Only a node that is leaving refuses this.
-        try? editor.change(timeout: .seconds(1)) { present in
-            var next = present
-            next.findings = tag
-            return next
-        } completion: { _, _ in
-        }
+        changeMetadata { $0.findings = tag }
     }
 
     /// Lets the other gateways examine themselves against this one.
     private func announceSites() {
         let tag: String? = examination.expected.comparison.ownTag
         guard editor.present.sites != tag else { return }
+        changeMetadata { $0.sites = tag }
+    }
+
+    private func changeMetadata(_ change: (inout OwnMetadata) -> Void) {
+        // Only a node that is leaving refuses this.
         try? editor.change(timeout: .seconds(1)) { present in
             var next = present
-            next.sites = tag
+            change(&next)
             return next
         } completion: { _, _ in
         }

@@ -21,11 +21,13 @@ package struct ForgetRoute: Sendable {
     let history: MemberHistory
     /// `nil` without a journal.
     let outbox: Outbox?
+    let queues: JobQueues
 
-    package init(access: NodeAccess, history: MemberHistory, outbox: Outbox?) {
+    package init(access: NodeAccess, history: MemberHistory, outbox: Outbox?, queues: JobQueues) {
         self.access = access
         self.history = history
         self.outbox = outbox
+        self.queues = queues
     }
 
     package func add(to router: inout Router) {
@@ -76,9 +78,7 @@ package struct ForgetRoute: Sendable {
                 outboxes: outboxes,
                 notKnown: found.notKnown
             )
-            body.mayHaveJobs = member.map {
-                JobTag(inMetadata: $0.metadata)?.hidesJobs(of: $0) == true
-            }
+            body.mayHaveJobs = member.map { queues.isAwayWithJobs($0.name) }
             return Response(json: body)
         }
     }

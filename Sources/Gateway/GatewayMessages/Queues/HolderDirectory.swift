@@ -73,18 +73,12 @@ final class HolderDirectory: Sendable {
             members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
             // Serf may turn a death into a leave, without the tag that the member ended with.
             let wasAbsent = former.view.absentSince[member.name] != nil && !member.isPresent
-            if tag.hidesJobs(of: member) || wasAbsent {
+            // A node that ends with jobs says so before it leaves.
+            if tag.standing == .stopped || member.state == .dead || wasAbsent {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }
         state.view.members.update(members, at: .origin)
         return state
     }
-}
-
-extension JobTag {
-    /// Whether the member with this tag may have jobs that it does not serve.
-    ///
-    /// A node that ends with jobs says so before it leaves.
-    func hidesJobs(of member: Member) -> Bool { standing == .stopped || member.state == .dead }
 }

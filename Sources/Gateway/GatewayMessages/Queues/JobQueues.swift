@@ -113,6 +113,11 @@ package final class JobQueues: Sendable {
     /// Whether the node should hold queues, and cannot tell the other members.
     package var lacksRoomForTag: Bool { tag?.lacksRoom ?? false }
 
+    /// Whether the member is away, and may have jobs on its disk.
+    func isAwayWithJobs(_ member: String) -> Bool {
+        client.directory.view?.absentSince[member] != nil
+    }
+
     // MARK: Draining
 
     private func drain(_ request: Request) throws(Problem) -> Handling {

@@ -46,7 +46,7 @@ final class GatewayDirectory: Sendable {
         if let known = state.withLock(\.known), known.version == version { return known.tags }
         var tags: [String: String] = [:]
         for member in roster.soFar.snapshot.members where member.isPresent {
-            tags[member.name] = CertificateTag.value(inMetadata: member.metadata)
+            tags[member.name] = GatewayTag.certificates.value(inMetadata: member.metadata)
         }
         state.withLock { $0.known = (version, tags) }
         return tags

@@ -18,12 +18,14 @@ package final class PublicRoute: Sendable {
     private final class Rules: Sendable {
         let settings: PublicSettings
         let sites: SiteTable
+        let list: SiteList
         /// Whether no site has stickiness, pages or maintenance, so that no request looks for them.
         let isPlain: Bool
 
         init(_ settings: PublicSettings) {
             self.settings = settings
             sites = SiteTable(settings.publications, redirected: Array(settings.redirects.keys))
+            list = SiteList(settings)
             isPlain =
                 settings.stickiness.isEmpty && settings.pages.byHost.isEmpty
                 && settings.maintenance.isEmpty
@@ -62,6 +64,7 @@ package final class PublicRoute: Sendable {
     package var settings: PublicSettings { rules.withLock { $0 }.settings }
     /// The same with only the certificates of files.
     var given: PublicSettings { sources.withLock(\.given) }
+    var siteList: SiteList { rules.withLock { $0 }.list }
     /// The time of the start, or of the last reload.
     var givenAt: Instant { sources.withLock(\.givenAt) }
 

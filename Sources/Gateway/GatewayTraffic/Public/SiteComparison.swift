@@ -27,23 +27,23 @@ package final class SiteComparison: Sendable {
     }
 
     /// `nil` if the gateway has nothing that another must match.
-    package var ownTag: String? { SiteList(route.settings).tag }
+    package var ownTag: String? { route.siteList.tag }
 
     /// Answers the method `pingd.sites`.
     package func answer(_: [UInt8], _: CallRequest) async -> [UInt8] {
-        Array(SiteList(route.settings).text.utf8)
+        Array(route.siteList.text.utf8)
     }
 
     /// Asks one gateway for each tag that is new.
     package func facts() async -> SiteFacts {
         var facts = SiteFacts()
-        let own = SiteList(route.settings)
+        let own: SiteList = route.siteList
         guard !own.sites.isEmpty else { return facts }
         let snapshot: MemberSnapshot = access.roster.soFar.snapshot
         let isSticky: Bool = own.sites.values.contains { $0.stickiness != nil }
         var gateways: [String: String] = [:]
         for member in snapshot.members where member.state == .alive && !snapshot.isLocal(member) {
-            if let tag = SiteTag.value(inMetadata: member.metadata) {
+            if let tag = GatewayTag.sites.value(inMetadata: member.metadata) {
                 gateways[tag] = gateways[tag] ?? member.name
             } else if isSticky, member.hasLanes, FindingTag(inMetadata: member.metadata) == nil {
                 facts.earlierMembers.append(member.name)
@@ -85,6 +85,8 @@ struct SiteList: Sendable {
 
     /// By host and prefix.
     private(set) var sites: [String: Site] = [:]
+    /// `nil` if no site is sticky or has a certificate, and for another gateway's list.
+    private(set) var tag: String?
 
     init(_ settings: PublicSettings) {
         let speaksTLS: Bool = settings.identity != nil || settings.acme != nil
@@ -96,10 +98,12 @@ struct SiteList: Sendable {
             )
         }
         // A host whose order fails has a finding of its own.
-        guard let acme = settings.acme else { return }
-        for site in settings.publications where acme.obstacle(for: site.host) == nil {
-            sites[site.host + site.prefix]?.hasCertificate = true
+        if let acme = settings.acme {
+            for site in settings.publications where acme.obstacle(for: site.host) == nil {
+                sites[site.host + site.prefix]?.hasCertificate = true
+            }
         }
+        tag = digest
     }
 
     /// Ignores what a later release adds to a line.
@@ -122,7 +126,7 @@ struct SiteList: Sendable {
         }.joined()
     }
 
-    var tag: String? {
+    private var digest: String? {
         guard sites.values.contains(where: { $0.stickiness != nil || $0.hasCertificate == true })
         else { return nil }
         var hash = FNVHash()

@@ -128,6 +128,10 @@ final class BackupFile {
     ) throws(JournalError) {
         let directory = String(path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex))
         let copy = directory + Self.name
+        // A journal that has started on such a disk lets no other connection in.
+        guard DiskSpace(at: directory).free >= JournalFile.startBytes else {
+            throw .diskFull(file: path)
+        }
         let number = open(copy, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard number >= 0 else { throw JournalFile.error(creating: copy, .last) }
         file = Descriptor(adopting: number)

@@ -6,9 +6,13 @@ import Reactor
 
 /// The open database of a journal, and the lock on its directory.
 struct JournalFile: ~Copyable {
+    /// More than a start writes: the log's index, and a few pages.
+    static let startBytes: Int = 128 << 10
+
     /// The path of the database; the write-ahead log and its index lie beside it.
     let path: String
-    let connection: Connection
+    private(set) var connection: Connection
+    private var owedStart: JournalStart?
     private let lock: DirectoryLock
     private let limits: JournalLimits
 
@@ -19,12 +23,7 @@ struct JournalFile: ~Copyable {
         let path = directory + "/journal.sqlite"
         try Self.create(path)
         lock.synchronize()
-        let wait = limits.lockWait / .milliseconds(1)
-        do throws(StorageFailure) {
-            connection = try Connection(path: path, busyMilliseconds: Int32(clamping: Int(wait)))
-        } catch {
-            throw error.error(file: path, limit: nil)
-        }
+        connection = try Self.connection(to: path, limits)
         self.limits = limits
         self.path = path
         self.lock = lock
@@ -45,52 +44,123 @@ struct JournalFile: ~Copyable {
         }
     }
 
-    /// What an opening has found.
-    struct Start {
-        let state: JournalState
-        /// The number of this opening.
-        let run: UInt64
-        let takeover: Takeover?
-    }
+    /// Whether the disk was full at the start, and has taken no write since.
+    var isStartOwed: Bool { owedStart != nil }
 
     /// Checks the file, brings its tables up to date, and reads the journal's state.
     ///
+    /// On a full disk it only reads, so that the node can serve what needs no journal.
+    ///
     /// - `fresh`: the state of a new journal; its identity is random.
-    func prepare(
+    mutating func prepare(
         for member: String,
         fresh: JournalState,
         at now: ClockReading
-    ) throws(JournalError) -> Start {
-        let found = try access { connection throws(StorageFailure) in
-            try Self.version(connection)
+    ) throws(JournalError) -> JournalStart.Outcome {
+        let created = clinux_creation_nanoseconds(path)
+        let opening = Opening(member: member, fileCreated: created > 0 ? created : nil)
+        let start = JournalStart(opening: opening, fresh: fresh, now: now, limits: limits)
+        do throws(JournalError) {
+            return try store(start, isChecking: true)
+        } catch {
+            guard case .diskFull = error else { throw error }
+            try connect(isAlone: true)
+            let isCurrent = try access { connection throws(StorageFailure) in
+                try Self.hasLog(connection) ? Self.version(connection) == Schema.version : false
+            }
+            guard isCurrent else { throw error }
+            owedStart = start
+            return try access { connection throws(StorageFailure) in
+                try Self.check(connection)
+                try connection.begin(writing: true)
+                defer { connection.rollBack() }
+                return try start.apply(connection)
+            }
         }
-        guard let version = found else { throw .foreign(file: path) }
+    }
+
+    /// Stores the owed start if the disk has room now, which replaces the log's file.
+    mutating func storeOwedStart() throws(JournalError) {
+        guard let start = owedStart else { return }
+        guard DiskSpace(at: path).free >= Self.startBytes else { throw .diskFull(file: path) }
+        do throws(JournalError) {
+            try connect(isAlone: false)
+            _ = try store(start, isChecking: false)
+            owedStart = nil
+        } catch {
+            try connect(isAlone: true)
+            throw error
+        }
+    }
+
+    /// Runs `body` in a transaction; an owed start is seen there, and then taken back.
+    func transact<Answer>(
+        isWriting: Bool,
+        _ body: (Connection) throws(StorageFailure) -> Answer
+    ) throws(JournalError) -> Answer {
+        guard !isWriting || !isStartOwed else { throw .diskFull(file: path) }
+        let start: JournalStart? = owedStart
+        return try access { connection throws(StorageFailure) in
+            try connection.begin(writing: isWriting)
+            _ = try start?.apply(connection)
+            let answer = try body(connection)
+            if start == nil { try connection.commit() } else { connection.rollBack() }
+            return answer
+        }
+    }
+
+    private func store(
+        _ start: JournalStart,
+        isChecking: Bool
+    ) throws(JournalError) -> JournalStart.Outcome {
+        guard let version = try access(Self.version) else { throw .foreign(file: path) }
         guard version <= Schema.version else {
             throw .newer(file: path, version: version, known: Schema.version)
         }
-        let limits = limits
-        let created = clinux_creation_nanoseconds(path)
         return try access { connection throws(StorageFailure) in
+            var start = start
             // A backup is written without a write-ahead log, and a journal always has one.
-            let mode = try connection.row("PRAGMA journal_mode")?.text(0)
-            let opening = Opening(
-                member: member,
-                fileCreated: created > 0 ? created : nil,
-                isBackup: version > 0 && mode != "wal"
-            )
-            try Self.configure(connection, limits)
+            start.opening.isBackup = try !Self.hasLog(connection) && version > 0
+            try Self.configure(connection, start.limits)
+            if isChecking { try Self.check(connection) }
+            try connection.begin(writing: true)
+            try Schema.migrate(connection, from: version, fresh: start.fresh)
+            let outcome = try start.apply(connection)
+            try connection.commit()
             // The log comes second: after a crash in between, the copy is still known as one.
-            let start = try Self.begin(
-                connection,
-                from: version,
-                fresh: fresh,
-                opening,
-                at: now,
-                limits
-            )
             try Self.makeLog(connection)
-            return start
+            return outcome
         }
+    }
+
+    /// Replaces the connection.
+    ///
+    /// - `isAlone`: locks out other readers. SQLite then has the log's index in memory, and needs
+    ///   no room on the disk until a commit (sqlite.org/wal.html#noshm).
+    private mutating func connect(isAlone: Bool) throws(JournalError) {
+        connection.close()
+        connection = try Self.connection(to: path, limits)
+        guard isAlone else { return }
+        try access { [limits] connection throws(StorageFailure) in
+            try connection.runAll("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_spill = OFF")
+            try Self.configure(connection, limits)
+        }
+    }
+
+    private static func connection(
+        to path: String,
+        _ limits: JournalLimits
+    ) throws(JournalError) -> Connection {
+        let wait = Int32(clamping: Int(limits.lockWait / .milliseconds(1)))
+        do throws(StorageFailure) {
+            return try Connection(path: path, busyMilliseconds: wait)
+        } catch {
+            throw error.error(file: path, limit: nil)
+        }
+    }
+
+    private static func hasLog(_ connection: Connection) throws(StorageFailure) -> Bool {
+        try connection.row("PRAGMA journal_mode")?.text(0) == "wal"
     }
 
     /// Returns the version of the tables, 0 if there are none; `nil` for another program's
@@ -102,53 +172,6 @@ struct JournalFile: ~Copyable {
         return try connection.row("PRAGMA user_version")?.count(0) ?? 0
     }
 
-    private static func begin(
-        _ connection: Connection,
-        from version: Int,
-        fresh: JournalState,
-        _ opening: Opening,
-        at now: ClockReading,
-        _ limits: JournalLimits
-    ) throws(StorageFailure) -> Start {
-        try connection.begin(writing: true)
-        try Schema.migrate(connection, from: version, fresh: fresh)
-        var state = try JournalState(connection)
-        let closed = state.clock
-        try open(&state.clock, connection, at: now)
-        let run = try connection.number("run") ?? 1
-        try connection.setNumber("run", to: run + 1)
-        var journal = JournalTransaction(
-            connection: connection,
-            limits: limits,
-            run: run,
-            state: state
-        )
-        let takeover = try journal.adopt(by: opening, written: closed.wall)
-        if opening.isBackup { try journal.continueCopy(at: fresh.inboxNext) }
-        try journal.excuseReaders(for: journal.now - closed.time)
-        try journal.renewIdentity(from: state.outboxNext, random: fresh.identity)
-        try journal.state.save(connection)
-        try connection.commit()
-        return Start(state: journal.state, run: run, takeover: takeover)
-    }
-
-    /// Counts how long the journal was closed, and stores what the next opening needs for that.
-    private static func open(
-        _ clock: inout JournalClock,
-        _ connection: Connection,
-        at now: ClockReading
-    ) throws(StorageFailure) {
-        let name = "boot \(now.boot)"
-        let offset = now.boot == 0 ? nil : try connection.number(name)
-        clock.open(at: now, offset: offset.map { Int64(bitPattern: $0) })
-        try connection.run(
-            "DELETE FROM number WHERE name >= ? AND name < ?",
-            [.name("boot "), .name("boot~")]
-        )
-        guard now.boot != 0 else { return }
-        try connection.setNumber(name, to: UInt64(bitPattern: clock.offset))
-    }
-
     private static func makeLog(_ connection: Connection) throws(StorageFailure) {
         let mode = try connection.row("PRAGMA journal_mode = WAL")?.text(0)
         guard mode == "wal" else {
@@ -158,7 +181,7 @@ struct JournalFile: ~Copyable {
         _ = try connection.row("SELECT count(*) FROM sqlite_schema")
     }
 
-    /// Sets the options of this connection, and looks for damage.
+    /// Sets the options of this connection.
     private static func configure(
         _ connection: Connection,
         _ limits: JournalLimits
@@ -179,7 +202,6 @@ struct JournalFile: ~Copyable {
         ] {
             _ = try connection.rows("PRAGMA \(pragma)")
         }
-        try check(connection)
     }
 
     /// Pages of a database that is checked whole at the start.
@@ -290,60 +312,5 @@ extension Connection {
             "INSERT OR REPLACE INTO number (name, next) VALUES (?, ?)",
             [.name(name), .number(number)]
         )
-    }
-}
-
-/// The directory of a journal, locked for this process.
-///
-/// The lock is the kernel's (flock(2)), on a file of its own: it ends with the process, however
-/// that ends, and does not interfere with SQLite's locks.
-struct DirectoryLock: ~Copyable, Sendable {
-    let path: String
-    private let file: Descriptor
-
-    /// Creates the directory with mode 0700 if it does not exist; its parent must exist.
-    init(directory path: String) throws(JournalError) {
-        let file = try Self.lock(path)
-        self.path = path
-        self.file = file
-    }
-
-    private static func lock(_ path: String) throws(JournalError) -> Descriptor {
-        if mkdir(path, 0o700) != 0, errno != EEXIST { throw .directory(path, .last) }
-        let number = open(path + "/journal.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard number >= 0 else { throw .directory(path, .last) }
-        let file = Descriptor(adopting: number)
-        while flock(number, LOCK_EX | LOCK_NB) != 0 {
-            switch errno {
-            case EINTR: continue
-            case EWOULDBLOCK: throw .inUse(directory: path, process: holder(number))
-            default: throw .directory(path, .last)
-            }
-        }
-        // Lets a second process name this one in its error; a full disk may prevent that.
-        let words = Array("\(getpid())\n".utf8)
-        if ftruncate(number, 0) == 0 { _ = pwrite(number, words, words.count, 0) }
-        return file
-    }
-
-    private static func holder(_ number: Int32) -> Int32? {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        let count = pread(number, &bytes, bytes.count, 0)
-        guard count > 0 else { return nil }
-        return Int32(String(decoding: bytes.prefix(count).prefix { $0 != 0x0a }, as: UTF8.self))
-    }
-
-    /// Unlocks the directory even if a child process has inherited the descriptor.
-    deinit { flock(file.number, LOCK_UN) }
-
-    /// Writes the names of new files, and of the directory itself, to the disk, so that a power cut
-    /// cannot lose one.
-    func synchronize() {
-        for directory in [path, path + "/.."] {
-            let number = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard number >= 0 else { continue }
-            fsync(number)
-            _ = close(number)
-        }
     }
 }

@@ -63,7 +63,7 @@ struct Opening {
     let member: String
     /// When the database's file was created, in nanoseconds; `nil` if its disk does not say.
     let fileCreated: Int64?
-    let isBackup: Bool
+    var isBackup: Bool = false
 }
 
 extension JournalTransaction {

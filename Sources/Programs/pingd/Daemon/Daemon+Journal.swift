@@ -29,6 +29,9 @@ extension Daemon {
                 firstSequence: UInt64(max(1, WallClock.microseconds))
             )
             logger.info("the journal is open", metadata: ["file": "\(journal.path)"])
+            if let trouble = journal.statistics.trouble {
+                logger.error("the journal stores nothing yet", metadata: ["reason": "\(trouble)"])
+            }
             if let takeover = journal.takeover { report(takeover) }
             return journal
         } catch {

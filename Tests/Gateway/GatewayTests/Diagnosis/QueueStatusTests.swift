@@ -169,6 +169,16 @@ import Testing
         #expect(!lines.contains { $0.hasPrefix("pingd_job_queue_limit_bytes") })
     }
 
+    @Test func `a scrape counts the queues that it leaves out`() async throws {
+        let served = try await start(holders: 1).holders[0].served
+        for number in 0...QueueMetrics.queueLimit {
+            try #require(
+                try served.post(#"{"text":"17"}"#, to: "/queues/q\(number)/jobs").status == 200
+            )
+        }
+        try eventually { try served.metrics().value("pingd_metrics_refused_series_total") ?? 0 > 0 }
+    }
+
     @Test func `the newest queues are remembered, also one that got a job during a count`() {
         let added = AddedQueues()
         for number in 0...AddedQueues.limit { added.note("q\(number)") }
