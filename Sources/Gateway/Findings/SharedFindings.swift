@@ -22,7 +22,8 @@ package struct SharedFindings: Equatable, Sendable {
         let shared = all.filter { finding in
             guard !finding.isNote, finding.kind?.isSeenByAll != true else { return false }
             let others = finding.allMembers.filter { $0 != node.name }
-            guard !others.isEmpty else { return true }
+            // A member that has started later does not know the holder that is away.
+            guard !others.isEmpty, finding.kind != .holderAway else { return true }
             let start = finding.since.flatMap(Timestamp.unixMilliseconds(rfc3339:)) ?? now
             return finding.kind != .instanceFlapping && alive.isSuperset(of: others)
                 && now - start >= Self.linkTime

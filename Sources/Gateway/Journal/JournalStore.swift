@@ -53,6 +53,9 @@ package final class JournalStore: Sendable {
         self.limits = limits
         self.clock = clock
         queue = JournalQueue(limits: limits)
+        if file.isStartOwed {
+            queue.statistics.withLock { [path] in $0.trouble = .diskFull(file: path) }
+        }
         let handover = Handover(file)
         do throws(Errno) {
             remote = try LoopThread.start(name: "journal") { [queue] loop in

@@ -24,7 +24,7 @@ final class Writer {
         limits: JournalLimits
     ) {
         place = file.place
-        if file.isStartOwed { trouble = .diskFull(file: file.path) }
+        trouble = queue.statistics.withLock(\.trouble)
         self.file = file
         state = start.state
         savedClock = start.state.clock

@@ -107,6 +107,19 @@ import Testing
         #expect(failure(order.receive(answer(problem(type), status))) != nil)
     }
 
+    @Test func `a challenge that is refused each time gets longer pauses, and then none`() throws {
+        var order = try order()
+        _ = order.proceed()
+        _ = order.receive(answer(Self.pending, 201))
+        let steps = (1...6).map { _ in
+            #expect(order.receive(answer(Self.challenges)) == .publish(token: "t-1"))
+            _ = order.proceed()
+            return order.receive(answer("", 429))
+        }
+        #expect(steps.dropLast() == [2, 4, 8, 16, 32].map { send("authz", after: $0) })
+        #expect(steps.last.flatMap(failure)?.cause == .rateLimited)
+    }
+
     @Test func `a token that could leave its path is refused`() throws {
         var order = try order()
         _ = order.proceed()

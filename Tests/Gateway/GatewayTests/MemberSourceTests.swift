@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import Journal
 import Logging
 import Synchronization
 import TestSupport
@@ -48,21 +49,28 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a holder's jobs stay missed when Serf turns its death into a leave`(hasDied: Bool) {
-        let source = Source()
-        let roster = Roster(source, history: MemberHistory())
-        let directory = HolderDirectory(roster, ownRun: nil)
+    func `a holder's jobs stay missed when Serf turns its death into a leave`(hasDied: Bool)
+        async throws
+    {
         let tags = NodeAdvertisement.metadata(tags: [], nil, jobs: JobTag(.holding, run: 1))
-        let states: [Member.State] = [hasDied ? .dead : .alive, .left, .alive]
-        var absent: [[String]?] = []
-        for (step, state) in states.enumerated() {
-            let holder = Member("web", state, meta: String(decoding: tags, as: UTF8.self))
-            // The source counts its members for a version.
-            source.members.update { $0 = (0...step).map { Member("db\($0)") } + [holder] }
-            roster.nodeHasPublished()
-            absent.append(directory.view?.absent)
+        let meta = String(decoding: tags, as: UTF8.self)
+        func absent(by history: MemberHistory) -> [String]? {
+            HolderDirectory(Roster(Source(), history: history), ownRun: nil).view?.absent
         }
-        #expect(absent == (hasDied ? [["web"], ["web"], []] : [[], [], []]))
+        let journal = try DataFolder().open()
+        let now = ClockReading(wall: Member("web").sinceUnixMilliseconds, steady: 1, boot: 1)
+        let history = try await MemberHistory.keeping(in: journal) { now }
+        if hasDied { history.hear(.died("web", meta: meta)) }
+        history.hear(.changed(.left(Member("web", .left, meta: meta)), isSelf: false))
+        #expect(absent(by: history) == (hasDied ? ["web"] : []))
+
+        await history.save()
+        let restarted = try await MemberHistory.keeping(in: journal) { now }
+        #expect(absent(by: restarted) == (hasDied ? ["web"] : []))
+        restarted.hear(.changed(.joined(Member("web", meta: meta)), isSelf: false))
+        restarted.hear(.changed(.left(Member("web", .left, meta: meta)), isSelf: false))
+        #expect(absent(by: restarted) == [])
+        await journal.close()
     }
 
     @Test func `a cluster forms while members keep coming, and not when one node restarts`() {

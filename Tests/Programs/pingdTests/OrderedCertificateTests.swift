@@ -92,6 +92,38 @@ import Testing
         )
     }
 
+    @Test func `a file that cannot be written keeps no other host from being stored`() throws {
+        let hosts = ["a.test"] + (1...20).map { "h\($0).test" }
+        let (full, own) = (try data(), try data())
+        for host in hosts {
+            try FileManager.default.copyItem(
+                atPath: try data(with: pem("DNS:\(host)")) + "/certificates/a.test.json",
+                toPath: full + "/certificates/\(host).json"
+            )
+        }
+        try FileManager.default.createDirectory(
+            atPath: own + "/certificates/a.test.json/blocked",
+            withIntermediateDirectories: true
+        )
+        // Its history of failed orders is stored under a shorter name.
+        let long = String(repeating: String(repeating: "b", count: 61) + ".", count: 4) + "test"
+        let sites = (hosts + [long]).map { "\($0)=web" }.joined(separator: ",")
+        let first = try NodeProcess("first", options(full, hosts: sites) + key)
+        let second = try NodeProcess(
+            "second",
+            options(own, hosts: sites) + key + ["--join", first.address]
+        )
+        try expectStatus(of: second, "cannot store its certificates")
+        try eventually("the other files") {
+            try hosts.dropFirst().allSatisfy {
+                (try? String(contentsOfFile: own + "/certificates/\($0).json", encoding: .utf8))?
+                    .contains("CERTIFICATE") == true
+            }
+                && FileManager.default.contentsOfDirectory(atPath: own + "/certificates")
+                    .contains { $0.hasPrefix(long.prefix(200) + "+") }
+        }
+    }
+
     @Test(arguments: ["the cluster has no key", "the secret differs", "the authority differs"])
     func `no key travels between gateways that do not belong together`(reason: String) throws {
         let secret = try TemporaryFile("# ours\r\n0123456789abcdef\r\n")

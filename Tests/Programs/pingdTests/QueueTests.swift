@@ -106,6 +106,17 @@ extension NodeProcess {
         #expect(try cluster.front.work(51) == Array(1...51))
     }
 
+    @Test func `a member that starts later hears of a holder that has left with jobs`() throws {
+        let cluster = try Cluster(holders: 1)
+        try cluster.front.add(1...1)
+        try cluster.holder(0).stop()
+        let late = try NodeProcess("late", ["--join", cluster.front.address])
+        try eventually("the finding of front") {
+            let status = try? late.ask("GET /status").decoded(StatusBody.self)
+            return status?.findings.contains { $0.code == "holder-away" } == true
+        }
+    }
+
     @Test func `a restart of the first holder repeats no job, and keeps a lease`() throws {
         let cluster = try Cluster(holders: 2)
         let front = cluster.front

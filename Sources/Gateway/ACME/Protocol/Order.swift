@@ -109,6 +109,8 @@ package struct Order: Sendable {
         case .success(let response) where !response.isSuccess:
             return recover(from: response.failure)
         case .success(let response):
+            // A challenge that is refused again and again leads here each time.
+            if case .authorizing(_, isAnswered: false) = state { return read(response) }
             retries = 0
             return read(response)
         }

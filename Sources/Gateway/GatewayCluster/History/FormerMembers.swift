@@ -21,7 +21,7 @@ package struct FormerMembers: Sendable {
     /// One of the members; an object, so that a copy of all entries costs little.
     package final class Entry: Sendable {
         package let member: Member
-        /// Why the member died, as a `MemberCause`, if that is known.
+        /// Why the member died, as a `MemberCause`; stays if Serf turns the death into a leave.
         let cause: String?
         package let ending: Ending
         /// When the member died, left or was removed, by the steady clock in milliseconds.
@@ -58,6 +58,12 @@ package struct FormerMembers: Sendable {
         order[entry.ending, default: []].append(Place(name: name, endedAt: entry.endedAt))
         compact(entry.ending)
         if entries.count > Self.limit, let oldest = oldest() { entries[oldest.member.name] = nil }
+    }
+
+    /// Why the member died; `nil` if it has not, or has been alive since.
+    func causeOfDeath(of name: String) -> String? {
+        guard let entry = entries[name], !returned.contains(name) else { return nil }
+        return entry.ending == .died ? entry.cause ?? "unknown" : entry.cause
     }
 
     /// Notes that a member is alive; its entry goes with the next snapshot, so that it is never

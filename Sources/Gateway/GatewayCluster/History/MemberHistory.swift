@@ -208,6 +208,7 @@ package final class MemberHistory: Sendable {
         in state: inout State
     ) {
         let ending: FormerMembers.Ending
+        var cause: String? = cause?.rawValue
         switch event {
         case .joined(let member):
             state.troubles.remove(member.name)
@@ -216,12 +217,13 @@ package final class MemberHistory: Sendable {
         case .left(let member):
             state.troubles.remove(member.name)
             ending = .left
+            cause = state.former.causeOfDeath(of: member.name)
         case .conflict:
             state.changes += 1
             return
         case .updated, .suspected, .recovered: return
         }
-        state.former.insert(.init(event.member, cause: cause?.rawValue, ending, at: now))
+        state.former.insert(.init(event.member, cause: cause, ending, at: now))
         state.changes += 1
     }
 
@@ -255,6 +257,11 @@ package final class MemberHistory: Sendable {
     /// The members that died, left or were removed, by their names.
     package var formerMembers: [String: FormerMembers.Entry] {
         state.withLock { $0.former.entries }
+    }
+
+    /// Whether this node has seen the member die, so that its last tags may never have come.
+    func hasDied(_ name: String) -> Bool {
+        state.withLock { $0.former.causeOfDeath(of: name) != nil }
     }
 
     /// What this node has observed of each member since that member last answered directly, the

@@ -60,6 +60,11 @@ package final class Roster: Sendable {
 
     // MARK: Reading
 
+    /// Whether the member is dead, or was dead here before Serf told of its leave.
+    package func hasDied(_ member: Member) -> Bool {
+        member.state == .dead || member.state == .left && history.hasDied(member.name)
+    }
+
     /// All members, in any state; throws while the node has not found its cluster.
     package func complete() throws(Problem) -> MemberSnapshot {
         let roster = soFar

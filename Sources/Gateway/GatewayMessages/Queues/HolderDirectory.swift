@@ -71,10 +71,8 @@ final class HolderDirectory: Sendable {
             let isServing = member.isPresent && tag.standing != .stopped
             let standing: QueueMember.Standing = tag.standing == .holding ? .holding : .draining
             members[member.name] = QueueMember(isServing ? standing : .away, run: tag.run)
-            // Serf may turn a death into a leave, without the tag that the member ended with.
-            let wasAbsent = former.view.absentSince[member.name] != nil && !member.isPresent
-            // A node that ends with jobs says so before it leaves.
-            if tag.standing == .stopped || member.state == .dead || wasAbsent {
+            // A node that ends with jobs says so before it leaves, which one that died could not.
+            if tag.standing == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }

@@ -319,10 +319,8 @@ package final class CertificateDriver: Sendable {
         progress.nextSave = nil
         Task { [hosts = table.unsaved] in
             var next: Int64 = 0
-            do throws(OrderFailure) {
-                for host in hosts { try await state.save(host) }
-            } catch {
-                next = WallClock.seconds + 10
+            for host in hosts {
+                do { try await state.save(host) } catch { next = WallClock.seconds + 10 }
             }
             self.progress.withLock { $0.nextSave = next }
             state.wake()

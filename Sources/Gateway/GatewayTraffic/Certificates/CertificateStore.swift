@@ -81,6 +81,8 @@ final class CertificateStore: Sendable {
     }
 
     private static let fileLimit: Int = 4 * AuthorityResponse.bodyLimit
+    /// Of the 255 bytes of a file's name, this leaves enough for the ending of a draft.
+    private static let nameLimit: Int = 230
 
     private let folder: String
     private let accountPath: String
@@ -94,7 +96,13 @@ final class CertificateStore: Sendable {
         self.logger = logger
     }
 
-    func path(of host: String) -> String { "\(folder)/\(host).json" }
+    /// A host that is too long for a file's name ends in `+` and a digest.
+    func path(of host: String) -> String {
+        guard host.utf8.count > Self.nameLimit else { return "\(folder)/\(host).json" }
+        var hash = FNVHash()
+        hash.add(host.utf8)
+        return "\(folder)/\(host.prefix(200))+\(String(hash.value, radix: 16)).json"
+    }
 
     func load(_ host: String) -> (stored: Host, certificate: HeldCertificate?)? {
         guard let stored = read(Host.self, at: path(of: host)) else { return nil }
@@ -127,7 +135,7 @@ final class CertificateStore: Sendable {
             let now = WallClock.seconds
             let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
             for host in names.filter({ $0.hasSuffix(".json") }).map({ String($0.dropLast(5)) }) {
-                guard !hosts.contains(host), let (stored, held) = load(host),
+                guard !hosts.contains(host), !host.contains("+"), let (stored, held) = load(host),
                     max(held?.summary.until ?? 0, stored.history.nextOrder) < now
                 else { continue }
                 unlink(path(of: host))

@@ -10,15 +10,22 @@ import Testing
 /// Gateways that serve one site in different ways.
 @Suite(.scoped) struct SiteComparisonTests {
     @Test(arguments: [
-        ("a.test web cookie -", "a.test web - -", "keeps them by cookie"),
-        ("*.b.test web cookie -", "a.b.test web address -", "keeps them by cookie"),
-        ("a.b.test/x web address -", "*.b.test/x web - -", "keeps them by address"),
-        ("a.test web cookie -", "a.test old cookie -", "sends them to web"),
-        ("a.test web - true", "a.test web - false", "HTTPS to a.test fails at own"),
-        ("a.test web - true", "a.test web - -", nil),
-        ("a.test web - -", "a.test old - -", nil),
-        ("a.test web cookie -", "b.test web - -", nil),
-        ("*.b.test web cookie -\na.b.test api - -", "a.b.test api - -", nil),
+        ("site a.test web cookie", "site a.test web -", "keeps them by cookie"),
+        ("site *.b.test web cookie", "site a.b.test web address", "keeps them by cookie"),
+        ("site a.b.test/x web address", "site *.b.test/x web -", "keeps them by address"),
+        ("site a.test web cookie", "site a.test old cookie", "sends them to web"),
+        ("site a.test web cookie", "site a.test web cookie\nsite a.test/x/y api -", "a.test/x/y"),
+        ("site a.test api -\nsite a.test/x web cookie", "site a.test api -", "sends them to web"),
+        ("site a.test/x web cookie", "site a.test/xy api -", nil),
+        ("site a.test web -\ntls a.test", "site a.test web -\ntls", "HTTPS to a.test fails at own"),
+        ("redirect a.test\ntls a.test", "redirect a.test\ntls b.test", "HTTPS to a.test fails"),
+        ("site *.b.test web -\ntls a.b.test", "site *.b.test web -\ntls", "HTTPS to a.b.test"),
+        ("site a.b.test web -\ntls a.b.test", "site *.b.test web -\ntls a.b.test", nil),
+        ("site a.b.test web -\ntls a.b.test", "site a.b.test web -\ntls *.b.test", nil),
+        ("site a.test web -\ntls a.test", "site a.test web -", nil),
+        ("site a.test web -", "site a.test old -", nil),
+        ("site a.test web cookie", "site b.test web -", nil),
+        ("site *.b.test web cookie\nsite a.b.test api -", "site a.b.test api -", nil),
     ])
     func `a gateway finds what it does less than another`(
         theirs: String,

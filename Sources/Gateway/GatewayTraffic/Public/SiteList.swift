@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import ServiceRouting
+import TLS
+import TextForms
+
+/// What a gateway does for the visitors of each host and path, as it tells the other gateways.
+struct SiteList: Sendable {
+    private struct Route: Sendable {
+        let service: String
+        let stickiness: Stickiness?
+    }
+
+    /// By host or wildcard, and by prefix. A redirected host has no routes.
+    private var routes: [String: [String: Route]] = [:]
+    /// The names with a certificate; `nil` without TLS, which a balancer in front may have.
+    private var certified: Set<String>?
+    private(set) var isSticky: Bool = false
+    /// A digest; `nil` if no site is sticky or has a certificate, and for another gateway's list.
+    private(set) var tag: String?
+
+    init(_ settings: PublicSettings) {
+        for host in settings.redirects.keys { routes[host] = [:] }
+        for site in settings.publications {
+            let stickiness: Stickiness? = settings.stickiness[site.service]
+            routes[site.host, default: [:]][site.prefix] =
+                Route(service: site.service.text, stickiness: stickiness)
+            isSticky = isSticky || stickiness != nil
+        }
+        if settings.identity != nil || settings.acme != nil {
+            // A host whose order fails, or whose file is unusable, has a finding of its own.
+            let names: Set<String> = settings.orderedHosts.union(settings.hostsAwaitingCertificate)
+                .union(settings.certificates.all.flatMap(\.hosts))
+            certified = names.filter { $0.hasPrefix("*") || routes(of: $0) != nil }
+        }
+        guard isSticky || certified?.isEmpty == false else { return }
+        var hash = FNVHash()
+        hash.add(text.utf8)
+        tag = String(UInt32(truncatingIfNeeded: hash.value), radix: 36)
+    }
+
+    /// Ignores the lines and words that a later release adds.
+    init(text: [UInt8]) {
+        var names: Set<String>?
+        for line in String(decoding: text, as: UTF8.self).split(separator: "\n") {
+            let words: [String] = line.split(separator: " ").map(String.init)
+            switch (words.first, words.count) {
+            case ("site", 4...):
+                let host: String = words[1].part(before: "/")
+                routes[host, default: [:]][String(words[1].dropFirst(host.count))] =
+                    Route(service: words[2], stickiness: Stickiness(rawValue: words[3]))
+            case ("redirect", 2...): routes[words[1]] = [:]
+            case ("tls", _): names = Set(words.dropFirst())
+            default: continue
+            }
+        }
+        certified = names
+    }
+
+    var isEmpty: Bool { routes.isEmpty }
+
+    var text: String {
+        var lines: [String] = routes.flatMap { host, routes in
+            guard !routes.isEmpty else { return ["redirect \(host)"] }
+            return routes.map {
+                "site \(host)\($0) \($1.service) \($1.stickiness?.rawValue ?? "-")"
+            }
+        }
+        if let certified { lines.append((["tls"] + certified.sorted()).joined(separator: " ")) }
+        return lines.sorted().map { $0 + "\n" }.joined()
+    }
+
+    /// Where this gateway does less for a visitor than the other one, at the hosts of both.
+    func differences(from other: SiteList, of member: String) -> [SiteFacts.Difference] {
+        var found: [SiteFacts.Difference] = []
+        let hosts = Set(routes.keys).union(other.routes.keys).union(other.certified ?? [])
+        for host in hosts.sorted() {
+            guard let own = routes(of: host), let theirs = other.routes(of: host) else { continue }
+            if other.hasCertificate(for: host) == true, hasCertificate(for: host) == false {
+                found.append(SiteFacts.Difference(host, member, .certificate))
+            }
+            // The routes of a wildcard are compared once, under its own name.
+            guard routes[host] != nil || other.routes[host] != nil else { continue }
+            for path in Set(own.keys).union(theirs.keys).sorted() {
+                guard let kind = Self.difference(at: path, own, theirs) else { continue }
+                found.append(SiteFacts.Difference(host + path, member, kind))
+            }
+        }
+        return found
+    }
+
+    private static func difference(
+        at path: String,
+        _ own: [String: Route],
+        _ theirs: [String: Route]
+    ) -> SiteFacts.Difference.Kind? {
+        guard let own = route(to: path, among: own), let theirs = route(to: path, among: theirs),
+            let kind = theirs.stickiness
+        else { return nil }
+        guard own.service == theirs.service else { return .service(theirs.service) }
+        return own.stickiness == kind ? nil : .stickiness(kind.rawValue)
+    }
+
+    /// The route with the longest prefix of `path`.
+    private static func route(to path: String, among routes: [String: Route]) -> Route? {
+        let prefixes = sequence(first: path) { path in
+            path.lastIndex(of: "/").map { String(path[..<$0]) }
+        }
+        return prefixes.compactMap { routes[$0] }.first
+    }
+
+    private func routes(of host: String) -> [String: Route]? {
+        routes[host] ?? routes[Publication.wildcard(of: host)]
+    }
+
+    private func hasCertificate(for host: String) -> Bool? {
+        certified.map { $0.contains(host) || $0.contains(Publication.wildcard(of: host)) }
+    }
+}
