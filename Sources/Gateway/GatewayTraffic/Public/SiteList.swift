@@ -12,7 +12,7 @@ struct SiteList: Sendable {
         let stickiness: Stickiness?
     }
 
-    /// By host or wildcard, and by prefix. A redirected host has no routes.
+    /// By host or wildcard, and by prefix; a redirected host has no routes.
     private var routes: [String: [String: Route]] = [:]
     /// The names with a certificate; `nil` without TLS, which a balancer in front may have.
     private var certified: Set<String>?
