@@ -6,6 +6,7 @@ Times are seconds on the monotonic clock, as in the hosts' logs.
 
 import enum
 import math
+from bisect import bisect
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -125,6 +126,7 @@ def unexcused_failures(seen: Observations) -> Iterator[str]:
 def false_verdicts(seen: Observations) -> Iterator[str]:
     failures = [request.end for request in seen.requests if request.end and not request.is_good]
     failures += [time for _, time, _ in seen.failed_jobs]
+    starts = sorted(outage.begin for outage in seen.outages)
     span = EXAMINATION_SECONDS
     for one in seen.examinations:
         if not one.is_well:
@@ -132,7 +134,10 @@ def false_verdicts(seen: Observations) -> Iterator[str]:
         said = f"the doctor at {one.host} was well from {one.begin:.2f} to {one.end:.2f}"
         periods = [(one.begin - 2 * span, one.begin - span), (one.begin - span, one.begin),
                    (one.end, one.end + span)]
-        if all(any(begin < time < end for time in failures) for begin, end in periods):
+        # The failures of two faults in a row do not make one that lasts.
+        faults = [{bisect(starts, time) for time in failures if begin < time < end}
+                  for begin, end in periods]
+        if set.intersection(*faults):
             yield f"{said}, while requests failed"
         elif any(out.noticed < one.begin and one.end < out.repair for out in seen.outages):
             yield f"{said}, during a fault"

@@ -42,6 +42,9 @@ class CheckerTests(unittest.TestCase):
         self.assertTrue(any(false_verdicts(Observations(failures, well))))
         self.assertTrue(any(false_verdicts(Observations([], well, [OUTAGE]))))
         self.assertFalse(any(false_verdicts(Observations(failures[:2], well))))
+        for begin, is_wrong in [(114, True), (121.5, False), (123, True)]:
+            seen = Observations(failures, well, [Outage("back1", Harm.DATABASE, begin)])
+            self.assertEqual(any(false_verdicts(seen)), is_wrong, begin)
 
     def test_a_status_must_show_a_fault_in_time(self) -> None:
         failures = [Request("web1", "", time, time, 503) for time in range(100, 130, 2)]
