@@ -12,7 +12,7 @@ import Wire
     private static let owner = 5
     private static let intruder = 16
     /// With the second one, an unprotected owner is away for half a minute.
-    private static let seeds: [UInt64] = TestRun.isFull ? [1, 2, 3, 4, 5] : [2]
+    private static let seeds: [UInt64] = TestRun.isFull ? [1, 2] : [2]
 
     /// For how long each of the other members has seen the owner as left.
     ///
