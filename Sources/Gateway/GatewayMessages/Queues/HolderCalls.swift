@@ -73,8 +73,7 @@ final class HolderCalls: Sendable {
 
     /// The request in the form that the member reads.
     private func bytes(of request: QueueRequest, for member: String) -> [UInt8] {
-        let form: JobForm = directory.view?.members.form(of: member) ?? .second
-        return QueueRequest(request.action, in: request.queue, form: form).bytes
+        request.bytes(in: directory.view?.members.form(of: member) ?? .second)
     }
 
     private func call(_ member: String, _ request: QueueRequest, hasAlternative: Bool) async

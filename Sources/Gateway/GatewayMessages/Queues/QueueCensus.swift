@@ -46,7 +46,7 @@ struct QueueCensus: Sendable {
         let view: QueueMembers? = client.directory.view?.members
         @Sendable func replies(in form: JobForm) async -> [String: CallResult] {
             guard form == .second || !request.needsSecondForm else { return [:] }
-            let body: [UInt8] = QueueRequest(request.action, in: request.queue, form: form).bytes
+            let body: [UInt8] = request.bytes(in: form)
             let asked: [String] = members.filter { view?.form(of: $0) ?? .second == form }
             // A call to this node itself works too, and so has the same time limit.
             return await client.access.callEach(.queue, of: asked, body: body, within: timeout)

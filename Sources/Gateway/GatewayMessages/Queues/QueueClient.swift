@@ -59,9 +59,7 @@ final class QueueClient: Sendable {
             guard !route.isEmpty || mayBeDone || members.mayGetHolder else { throw .noHolder }
             var refusal: (reply: QueueReply, member: String)?
             for member in route where .now < end {
-                if members.form(of: member) == .first, request.needsSecondForm {
-                    throw .holderOutdated([member])
-                }
+                try members.check(request, for: member)
                 switch await calls.ask(member, request, hasAlternative: member != route.last) {
                 case .later: continue
                 case .failed: mayBeDone = true
@@ -107,9 +105,7 @@ final class QueueClient: Sendable {
             }
             for (member, items) in referred {
                 let request = QueueRequest(action(items), in: queue)
-                if try view().members.form(of: member) == .first, request.needsSecondForm {
-                    throw .holderOutdated([member])
-                }
+                try view().members.check(request, for: member)
                 let reply = await calls.ask(member, request, hasAlternative: true)
                 for (item, outcome) in reply.outcomes(of: items) where outcome != .changed {
                     if outcome == .outdated { outdated.append(item) } else { open.append(item) }
@@ -161,11 +157,10 @@ final class QueueClient: Sendable {
                 let start = ContinuousClock.now
                 let waits: Bool = !polls && (asked.count == 1 || !silent.contains(member))
                 let wait = waits ? min(max(.zero, end - start), Self.longestWait) : .zero
-                let reply = await calls.ask(
-                    member,
-                    QueueRequest(wanted.action(waiting: wait), in: queue),
-                    hasAlternative: asked.count > 1 && waits || member != asked.last
-                )
+                // A request that waits can begin again at the first member.
+                let hasAlternative: Bool = member != asked.last || asked.count > 1 && waits
+                let request = QueueRequest(wanted.action(waiting: wait), in: queue)
+                let reply = await calls.ask(member, request, hasAlternative: hasAlternative)
                 guard case .leased(let jobs) = reply else {
                     // The member has taken the request, and has gone while it waited.
                     if .now - start > QueueBudget.request, .now - start < wait {
@@ -196,6 +191,11 @@ final class QueueClient: Sendable {
 extension QueueMembers {
     /// Whether a member with a disk is away, and so may be restarting.
     fileprivate var mayGetHolder: Bool { members.values.contains { $0.standing == .away } }
+
+    /// Refuses a request that the member cannot read, because it has 0.5.0.
+    fileprivate func check(_ request: QueueRequest, for member: String) throws(Problem) {
+        if form(of: member) == .first, request.needsSecondForm { throw .holderOutdated([member]) }
+    }
 }
 
 extension QueueReply {

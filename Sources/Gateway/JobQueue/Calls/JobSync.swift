@@ -37,6 +37,8 @@ package struct PeerStanding: Equatable, Sendable {
     package var absences: UInt64 = 0
     /// The `QueueMembers.digest` for which the other has all that it needs of the sender; or 0.
     package var settledView: UInt64 = 0
+    /// Whether the sender has had the other as away or silent within the last step.
+    package var wasMissed: Bool = false
 }
 
 /// The reply to a `JobSyncCall`, once its changes are on the callee's disk.
@@ -177,6 +179,7 @@ extension JobWriter {
     fileprivate mutating func add(_ standing: PeerStanding) {
         add(standing.absences)
         add(standing.settledView)
+        add(standing.wasMissed)
     }
 
     fileprivate mutating func add(runs: [String: UInt64]) {
@@ -189,7 +192,7 @@ extension JobWriter {
 
 extension JobReader {
     fileprivate mutating func standing() -> PeerStanding {
-        PeerStanding(absences: number(), settledView: number())
+        PeerStanding(absences: number(), settledView: number(), wasMissed: flag())
     }
 
     fileprivate mutating func runs() -> [String: UInt64] {

@@ -99,7 +99,9 @@ package struct QueueRequest: Equatable, Sendable {
         }
     }
 
-    package var bytes: [UInt8] {
+    package var bytes: [UInt8] { bytes(in: form) }
+
+    package func bytes(in form: JobForm) -> [UInt8] {
         var writer = JobWriter(capacity: size, form: form)
         writer.add(queue)
         writer.add(action)

@@ -12,7 +12,7 @@ package enum QueueBudget {
     /// How long a request looks for a holder.
     package static let search: Duration = step * 4
     /// How long a worker may wait for other members: for one that is silent, and the next.
-    static let patience: Duration = step * 2
+    static let heldLease: Duration = step * 2
     /// How long a sender may wait behind others, while copies are being made.
     package static let copyLimit: Duration = search * 2
     /// How long a holder may take for a request, beside the time for which the request waits.

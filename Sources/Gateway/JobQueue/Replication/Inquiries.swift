@@ -42,6 +42,10 @@ struct Inquiries: Sendable {
         -> Knowledge?
     {
         let members: QueueMembers = replica.members
+        let recent = told[question.queue]
+        let known = Knowledge(settings: recent?.settings)
+        // The answer about a key has the queue's settings too.
+        if question.key == nil, let recent, now < recent.until { return known }
         if let inquiry = open[question] {
             guard !inquiry.awaited.contains(where: { replica.awaits($0, at: now) }) else {
                 return nil
@@ -50,15 +54,15 @@ struct Inquiries: Sendable {
             told[question.queue] = (inquiry.known.settings, now + Self.memory)
             return inquiry.known
         }
-        let recent = told[question.queue]
-        let known = Knowledge(settings: recent?.settings)
-        if question.key == nil, let recent, now < recent.until { return known }
         // A member that stands in for the holders is sent no settings and no keys.
         let isHolder: Bool = members.holders(of: question.queue).contains(replica.name)
         let unsettled: [String] = sources(of: question.queue, replica).filter {
-            (!isHolder || views[$0] != members.digest) && replica.awaits($0, at: now)
+            !isHolder || views[$0] != members.digest
         }
-        guard !unsettled.isEmpty else { return isHolder ? Knowledge() : known }
+        guard unsettled.contains(where: { replica.awaits($0, at: now) }) else {
+            return isHolder ? Knowledge() : known
+        }
+        // The silent ones too: the first answer may show that this member was cut off.
         open[question] = Inquiry(awaited: Set(unsettled))
         return nil
     }

@@ -85,9 +85,10 @@ package struct JobExchange: Sendable {
         let former: [String: QueueMember] = members.members
         guard replica.members.update(present, at: now) else { return false }
         for (member, known) in former where known.standing == .away {
-            guard let back = present[member], back.standing != .away, back.run == known.run
-            else { continue }
-            replica.returns.sight(member, at: now)
+            guard let back = present[member], back.standing != .away else { continue }
+            // A new run may have begun long ago, behind a link that was cut.
+            replica.returns.noteMissed(member, at: now)
+            if back.run == known.run { replica.returns.sight(member, at: now) }
         }
         changedAt = now
         inquiries.doubt()
@@ -222,7 +223,7 @@ package struct JobExchange: Sendable {
             )
         }
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
-        call.standing = standing(towards: member, table.tally)
+        call.standing = standing(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
         sent.questions = call.questions
         if sweep.isOver, sent.jobs.count == table.tally.unsent[member] {
@@ -246,11 +247,14 @@ package struct JobExchange: Sendable {
         return urgent + rest.filter { !ids.contains($0.job.id) }
     }
 
-    private mutating func standing(towards member: String, _ tally: JobTally) -> PeerStanding {
+    private mutating func standing(towards member: String, _ tally: JobTally, at now: Instant)
+        -> PeerStanding
+    {
         if sweep.isOver, tally.unsent[member] == nil { settled.insert(member) }
         return PeerStanding(
             absences: replica.returns.absences(of: member),
-            settledView: settled.contains(member) ? members.digest : 0
+            settledView: settled.contains(member) ? members.digest : 0,
+            wasMissed: replica.returns.wasJustMissed(member, at: now)
         )
     }
 
@@ -353,7 +357,7 @@ package struct JobExchange: Sendable {
             if let key = question.key { known.jobsOfKey = try table.jobs(reusingKeyOf: key) }
             reply.knowledge.append(known)
         }
-        reply.standing = standing(towards: member, table.tally)
+        reply.standing = standing(towards: member, table.tally, at: now)
         return reply
     }
 
@@ -366,6 +370,7 @@ package struct JobExchange: Sendable {
     ) {
         // A member in a new run was really gone.
         if members.members[member]?.run == run { sight(member, at: now) }
+        if standing.wasMissed { replica.returns.awaitAll(at: now) }
         replica.members.hear(primaries)
         replica.members.hear([member: run])
         if replica.returns.hear(standing.absences, from: member, in: run) {

@@ -16,6 +16,8 @@ struct Returns: Sendable {
     private var told: [String: (run: UInt64, absences: UInt64)] = [:]
     /// The silent members that have shown that they live, and so have caused a wait.
     private var sighted: Set<String> = []
+    /// When each member that seemed gone has last shown that it lives.
+    private var missedUntil: [String: Instant] = [:]
     /// The members whose call or reply has come since the start of the wait.
     private var heard: Set<String> = []
     private var waitStart: Instant?
@@ -43,7 +45,18 @@ struct Returns: Sendable {
 
     /// Notes a sign of a member that seemed gone; it may have been this one that was cut off.
     mutating func sight(_ member: String, at now: Instant) {
+        noteMissed(member, at: now)
         if sighted.insert(member).inserted { awaitAll(at: now) }
+    }
+
+    mutating func noteMissed(_ member: String, at now: Instant) {
+        missedUntil = missedUntil.filter { now - $1 <= QueueBudget.step }
+        missedUntil[member] = now
+    }
+
+    /// Whether the member has seemed gone within the last step; it may not know that itself.
+    func wasJustMissed(_ member: String, at now: Instant) -> Bool {
+        missedUntil[member].map { now - $0 <= QueueBudget.step } == true
     }
 
     /// Begins a wait, unless one has just ended: signs that come and go must not stop a queue.

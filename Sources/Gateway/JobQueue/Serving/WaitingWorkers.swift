@@ -138,7 +138,7 @@ struct WaitingWorkers: Sendable {
             source.callSoon(prospect.unasked)
         }
         // "No jobs" would be untrue. A worker that has passed over the first holder asks it again.
-        let delay: Duration = prospect.isHeld ? QueueBudget.patience : .zero
+        let delay: Duration = prospect.isHeld ? QueueBudget.heldLease : .zero
         let isReferred =
             prospect.isElsewhere && source.members.servers(of: queue).first != source.name
         served += line.waits.filter { $0.end + delay <= now }
