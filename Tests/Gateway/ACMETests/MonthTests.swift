@@ -19,9 +19,7 @@ import Testing
     ) {
         let months = Months(seed: seed)
         months.live(days: Self.seeds > 1 ? 70 : 20)
-        // A known gap: in seed 0, one host gets three certificates, and a day later a gateway's
-        // clock is 40 days ahead. The CA then refuses one order, while the host is served.
-        #expect(months.world.ca.excesses.count <= (seed == 0 ? 1 : 0))
+        #expect(months.world.ca.excesses == [])
         #expect(months.complaint == nil)
         #expect(months.checks > 1_000 && months.world.ca.certificates.count > 4)
     }

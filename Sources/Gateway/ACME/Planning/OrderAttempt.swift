@@ -12,8 +12,6 @@ package struct OrderAttempt: Sendable {
     private static let stallTime: Int64 = 900
     /// Seconds that a gateway orders nothing for a host after a failure of its own.
     private static let localPause: Int64 = 300
-    /// The same after two certificates that were due when they arrived.
-    private static let wrongClockPause: Int64 = 72 * 3_600
 
     package let host: String
     private let claim: Int
@@ -152,11 +150,6 @@ package struct OrderAttempt: Sendable {
             let isEarly = state.current?.summary.isYoung(at: now.wall) == true
             state.history.succeed(isEarly: isEarly, youth: certificate.summary.youth, at: now.wall)
             state.add(certificate, at: now.wall)
-            // A clock that is ahead finds each certificate due, and the others' pauses over.
-            state.dueArrivals = certificate.renewal <= now.wall ? state.dueArrivals + 1 : 0
-            if state.dueArrivals >= 2 {
-                state.nextClaim = now.steady + min(Self.wrongClockPause, certificate.summary.youth)
-            }
             state.order = nil
             state.claim = nil
         }

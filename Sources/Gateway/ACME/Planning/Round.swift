@@ -131,11 +131,12 @@ package struct Round: Sendable {
         guard let state = table.hosts[host] else { return }
         let isUnknown = !state.isRestored && state.current == nil
         let start = isUnknown ? Self.restoreTime : table.sharing.isEmpty ? 0 : Self.reloadTime
-        let next = state.isRequested ? 0 : state.history.nextOrder(isResumed: state.order != nil)
+        let present = state.current?.summary
+        let paused = state.history.nextOrder(isResumed: state.order != nil)
+        let next = state.isRequested ? 0 : max(paused, present?.holdEnd ?? 0)
         guard hasCome(max(state.nextClaim, state.wantedSince + start), at: now.steady),
             hasCome(next, at: now.wall)
         else { return }
-        let present = state.current?.summary
         let isRenewal = present.map { now.wall < max($0.until, $0.from + Self.renewalMemory) }
         let isBroken = state.history.failure?.isAboutHost == true
         candidates.append(

@@ -51,6 +51,14 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
         now + max(min(retryAfter ?? 6 * 3_600, 86_400), min(60, max(1, lifetime / 10)))
     }
 
+    /// No order for a successor begins before this time, if the certificate was due when it came.
+    ///
+    /// The clock is then ahead, and would find the successor due too.
+    var holdEnd: Int64? {
+        guard renewal(within: nil) <= obtained else { return nil }
+        return obtained + min(72 * 3_600, (until - obtained) / 2)
+    }
+
     func isYoung(at now: Int64) -> Bool { now - obtained < youth }
 
     var isWithinLimits: Bool {

@@ -233,6 +233,6 @@ extension HostState {
         // The operator may have mended the cause of a failure.
         history.hurry(at: now.wall)
         claim?.isHurried = true
-        if dueArrivals < 2 { nextClaim = 0 }
+        nextClaim = 0
     }
 }

@@ -89,8 +89,6 @@ package struct HostState: Sendable {
     var awaitedSince: Int64?
     /// No order begins before this time.
     var nextClaim: Int64 = 0
-    /// The certificates in a row that this gateway has found due when they arrived.
-    var dueArrivals: Int = 0
     var nextTest: Int64 = 0
     var inquiry: Round.Inquiry?
     /// The fingerprints of the offered certificates that were not taken, by gateway.
