@@ -51,6 +51,9 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
         system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),
         system("CYAML", "yaml-0.1", apt: "libyaml-dev"),
+        system("CNGHTTP2", "libnghttp2", apt: "libnghttp2-dev"),
+        system("CZlib", "zlib", apt: "zlib1g-dev"),
+        system("CCrypt", "libcrypt", apt: "libcrypt-dev"),
         module("Reactor", "CLinux", "Determinism", heap),
         module("YAMLText", "CYAML"),
         module("Terminal", "CLinux", "TextForms", "JSONText"),
@@ -58,7 +61,17 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
     "HTTP": [
         module("HTTP1", "Determinism", "TextForms"),
         module("TLS", "COpenSSL", "Reactor"),
-        module("HTTPServer", "HTTP1", "Reactor", "TLS", "Counting", "Determinism", logging),
+        module("HTTP2", "CNGHTTP2", "HTTP1", "Determinism"),
+        module(
+            "HTTPServer",
+            "HTTP1",
+            "HTTP2",
+            "Reactor",
+            "TLS",
+            "Counting",
+            "Determinism",
+            logging
+        ),
         module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms", deque),
     ],
     "Gossip": [
@@ -153,7 +166,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
                 "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
                 "MemberAddresses", "Wire", "JSONText", "ACME", "Findings", "Terminal",
-                "WireSecurity", deque, logging,
+                "WireSecurity", "CZlib", "CCrypt", deque, logging,
             ]
         ),
         .target(

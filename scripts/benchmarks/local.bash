@@ -23,7 +23,7 @@ run_local_node() {
 run_local_haproxy() {
     run_haproxy front "$(haproxy_sections 0 '' "$application_offset" "$chat_offset" \
         "$application_offset" "$chat_offset" '' \
-        "bind $(at "$secure_offset") ssl crt $scratch/tls.pem")"
+        "bind $(at "$secure_offset") ssl crt $scratch/tls.pem alpn h2,http/1.1")"
 }
 
 run_local_nginx() {
@@ -54,14 +54,14 @@ run_local() {
     run_applications
     if is_pingd "$1"; then run_local_node "$1"; else "run_local_$1"; fi
     hops=("${started[2]}")
-    if [[ $1 != nginx ]]; then wait_for_applications; fi
+    if [[ $1 != nginx && $1 != caddy ]]; then wait_for_applications; fi
 }
 
 measure_secure_visitors() {
     local scheme=https public_offset=$secure_offset
     load_site tls- "${wrk_members[@]}"
     load_site tls-alone- "${wrk_alone[@]}"
-    time_visit tls-down site "$public_offset" /large --insecure
+    time_visit tls-down site "$public_offset" /large --insecure --http1.1
 }
 
 measure_local() {

@@ -210,6 +210,16 @@ ROWS = [
                                 ("one request alone, p50", "alone-p50", "ms"),
                                 ("1 GiB down", "down", "ms")]
       for peer in ["haproxy", "nginx"]),
+    *(Row("HTTP/2, CPU for a GET of 1 KiB", "http2", "cpu", "us", peer, ratio_at_most=most)
+      for peer, most in [("haproxy", 1.2), ("caddy", 1)]),
+    Row("HTTP/2, a small request beside a download", "http2", "beside", "ms", "haproxy",
+        ratio_at_most=1),
+    *(Row(f"80 files in Chromium over {trip} ms", "pages", f"page-{trip}", "ms", "caddy",
+          ratio_at_most=1.1) for trip in [60, 300]),
+    Row("50 MB up over 60 ms with HTTP/2 (other: HTTP/1.1)", "pages", "http2-rate", "MB/s", "pingd",
+        "http1.1-rate", ratio_at_least=0.9),
+    Row("a site with rules, CPU for a GET of 1 KiB", "rules", "cpu", "us", "plain",
+        ratio_at_most=1.05),
     Row("public GET of 1 KiB, CPU of both hops", "traffic", "cpu", "us", "haproxy",
         ratio_at_most=0.9),
     Row("the same with an access log (other: without)", "traffic", "logged-cpu", "us", "pingd",
@@ -306,7 +316,7 @@ ROWS = [
 GAINS = ("rate", "pings", "detoured")
 NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
          "nats": "NATS", "postgres": "PostgreSQL", "haproxy": "haproxy",
-         "unwatched": "no crash detection",
+         "unwatched": "no crash detection", "caddy": "Caddy", "plain": "no rules",
          "direct": "no detours", "straight": "straight connection",
          "tenth": "a tenth of the size", "": ""}
 

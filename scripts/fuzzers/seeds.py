@@ -314,6 +314,11 @@ def globs():
     yield b"a" * 80 + (b"\n" + b"*a" * 40 + b"b") * 3
 
 
+def blocks():
+    head = b":method\0GET\0:scheme\0https\0:authority\0a.test\0:path\0/a?b\0"
+    return [head + rest for rest in (b"", b"cookie\0a=1\0cookie\0b=2", b"content-length\0005")]
+
+
 def proxy_headers():
     yield b"PROXY TCP4 192.0.2.1 10.0.0.1 50000 443\r\nGET"
     yield b"PROXY TCP6 2001:db8::1 ::ffff:10.0.0.1 50000 443\r\n"
@@ -394,6 +399,7 @@ TARGETS = {
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
     "record": records, "jobs": jobs, "proxy-header": proxy_headers, "acme": orders,
+    "block": blocks,
 }
 
 

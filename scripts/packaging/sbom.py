@@ -44,6 +44,9 @@ SYSTEM = {
     "libssl3": "Apache-2.0",
     "libssl3t64": "Apache-2.0",
     "libyaml-0-2": "MIT",
+    "libnghttp2-14": "MIT",
+    "libcrypt1": "LGPL-2.1-or-later",
+    "zlib1g": "Zlib",
 }
 
 

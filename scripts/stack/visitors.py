@@ -7,14 +7,16 @@ import random
 import select
 import socket
 import ssl
+import subprocess
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from checker import Request
 from hosts import SITE, Host
 
-REQUESTS_A_SECOND, SHARE_OF_ORDERS = 12, 0.25
+REQUESTS_A_SECOND, SHARE_OF_ORDERS, SHARE_OF_HTTP2 = 12, 0.25, 0.25
 CHECK_SECONDS, CONNECT_SECONDS, RESPONSE_SECONDS = 1, 3, 60
 NO_RESPONSE = (OSError, http.client.HTTPException)
 
@@ -85,6 +87,23 @@ class Backend:
             with self.lock:
                 self.idle.append(connection)
 
+    def send_with_http2(self, request: Request, pause: float) -> None:
+        """The other visitors check the certificate."""
+        order = ["--request", "POST", "--upload-file", "-", "--header", "Expect:", "--header",
+                 "Content-Type: application/x-www-form-urlencoded"] if request.item else []
+        port = self.entrance.port
+        curl = subprocess.Popen(
+            ["curl", "--silent", "--show-error", "--http2", "--insecure", "--noproxy", "*",
+             "--connect-timeout", str(CONNECT_SECONDS), "--max-time", str(RESPONSE_SECONDS),
+             "--resolve", f"{SITE}:{port}:{self.host.address}", "--write-out", "%{http_code}",
+             *order, f"https://{SITE}:{port}/{'orders' if request.item else ''}"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        time.sleep(pause if request.item else 0)
+        text, error = curl.communicate(f"item={request.item}")
+        if curl.returncode:
+            raise OSError(error)
+        request.text, request.status = text[:-3].strip(), int(text[-3:])
+
 
 class Visitors:
     """Requests come at a steady rate, however long the earlier ones take."""
@@ -124,12 +143,14 @@ class Visitors:
             item = f"item{number}" if self.chance.random() < SHARE_OF_ORDERS else ""
             request = Request(backend.host.name, item, time.monotonic())
             self.requests.append(request)
+            has_http2 = backend.entrance.tls and self.chance.random() < SHARE_OF_HTTP2
+            send = backend.send_with_http2 if has_http2 else backend.send
             threading.Thread(target=self.visit, daemon=True,
-                             args=(backend, request, self.chance.uniform(0, 0.2))).start()
+                             args=(send, request, self.chance.uniform(0, 0.2))).start()
 
-    def visit(self, backend: Backend, request: Request, pause: float) -> None:
+    def visit(self, send: Callable, request: Request, pause: float) -> None:
         try:
-            backend.send(request, pause)
+            send(request, pause)
         except NO_RESPONSE as error:
             request.text = repr(error)
         request.end = time.monotonic()

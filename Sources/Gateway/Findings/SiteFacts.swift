@@ -11,6 +11,8 @@ package struct SiteFacts: Sendable {
             /// The other gateway's sticky service.
             case service(String)
             case stickiness(String)
+            /// The keys of the setting `site` that differ.
+            case policy([String])
         }
 
         fileprivate let site: String
@@ -62,6 +64,11 @@ package struct SiteFacts: Sendable {
                     (
                         "\(lost): \(other) keeps them by \(kind), and \(name) does not.",
                         "service-sticky"
+                    )
+                case .policy(let keys):
+                    (
+                        "\(name) and \(other) differ in \(keys.inWords) for \(difference.site).",
+                        "site"
                     )
                 }
             return FindingBody(

@@ -78,6 +78,7 @@ struct GatewayListener: Sendable {
         settings.identity = sites.settings.identity
         settings.quota = sites.quota
         settings.sendsProxyHeader = { sites.sendsProxyHeader($0) }
+        settings.offersHTTP2 = { sites.offersHTTP2 }
         sites.settings.limits.raised(to: gateway.limits).apply(to: &settings)
         // A refused visitor holds a descriptor too, until it has its 503.
         let loops: Int = max(1, gateway.threads * sites.settings.listeners.count)

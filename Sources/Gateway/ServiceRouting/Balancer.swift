@@ -40,12 +40,13 @@ package struct Balancer: Sendable {
             chosen =
                 score.map(usable.owner) ?? lessBusy(ofTwoIn: usable, at: now, takesEjected: true)
         }
-        guard let chosen else { return nil }
-        records[chosen.key, default: InstanceRecord()].begin(since: chosen.since, at: now)
-        return chosen.key
+        return begin(at: chosen, at: now)
     }
 
-    /// Chooses the instance that a request wants, or another if that is gone or ejected.
+    /// Chooses the instance that a request wants, or another if that is gone.
+    ///
+    /// A visitor stays at an ejected instance unless its member is silent: another visitor's errors
+    /// may have ejected it, and a move would cost the session.
     package mutating func begin(
         among candidates: Candidates,
         for affinity: Affinity?,
@@ -53,16 +54,25 @@ package struct Balancer: Sendable {
     ) -> InstanceKey? {
         switch affinity {
         case nil: return begin(among: candidates, at: now)
-        case .owner(let key), .address(let key):
-            return begin(among: candidates, score: key.score, at: now)
+        case .owner(let key): return begin(among: candidates, score: key.score, at: now)
+        case .address(let key):
+            let wanted = candidates.preferring { !record(of: $0).isSilent(at: now) }.owner(
+                by: key.score
+            )
+            return begin(at: wanted, at: now)
         case .instance(let digest):
             guard let wanted = candidates.all.first(where: { digest.matches($0.key) }),
-                !record(of: wanted).isEjected(at: now)
+                !record(of: wanted).isSilent(at: now)
                     || candidates.all.allSatisfy({ record(of: $0).isEjected(at: now) })
             else { return begin(among: candidates, at: now) }
-            records[wanted.key, default: InstanceRecord()].begin(since: wanted.since, at: now)
-            return wanted.key
+            return begin(at: wanted, at: now)
         }
+    }
+
+    private mutating func begin(at chosen: Candidates.Instance?, at now: Instant) -> InstanceKey? {
+        guard let chosen else { return nil }
+        records[chosen.key, default: InstanceRecord()].begin(since: chosen.since, at: now)
+        return chosen.key
     }
 
     /// Notes that the application has begun a response, `time` after the request.

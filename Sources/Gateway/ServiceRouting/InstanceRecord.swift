@@ -30,11 +30,15 @@ struct InstanceRecord: Sendable {
     private var ejectionEnd: Instant = .origin
     /// Whether the share of errors has ejected the instance, so that one success proves nothing.
     private var isOutlier: Bool = false
+    /// Whether the member has not answered a ping since the instance's last success.
+    private var hasFallenSilent: Bool = false
     /// The last response times in nanoseconds; the least counts, so one slow request does not.
     private var times: SIMD4<Int64> = .zero
     private var lastResponse: Instant = .origin
 
     func isEjected(at now: Instant) -> Bool { now < ejectionEnd }
+
+    func isSilent(at now: Instant) -> Bool { hasFallenSilent && isEjected(at: now) }
 
     func isInUse(at now: Instant) -> Bool { now - lastUse < Self.useMemory }
 
@@ -58,6 +62,7 @@ struct InstanceRecord: Sendable {
         isOutlier = isOutlier && results.hasManyErrors
         if !isOutlier { (ejections, ejectionEnd) = (0, .origin) }
         failures = 0
+        hasFallenSilent = false
         times = SIMD4(time.nanoseconds, times.x, times.y, times.z)
         lastResponse = now
     }
@@ -70,6 +75,7 @@ struct InstanceRecord: Sendable {
     }
 
     mutating func fallSilent(at now: Instant) {
+        hasFallenSilent = true
         failures = Self.failuresToEject
         ejections = max(ejections, Self.ejectionsOfSilence)
         fail(at: now)

@@ -8,10 +8,14 @@ import Determinism
 package struct HTTPLimits: Equatable, Sendable {
     /// Bytes of the request line without its line end; above that 414.
     package var requestLineBytes = 8 * 1024
-    /// Whether a target may have any visible ASCII but `#`, and not only what RFC 3986 allows.
+    /// Whether a target may have any visible byte but `#`, and not only what RFC 3986 allows.
     ///
     /// Browsers send `/photo[1].jpg?q=100%`. `RequestHead.hasLooseTarget` marks such a request.
     package var allowsLooseTargets: Bool = false
+    /// Whether flaws pass that leave no doubt about where a message ends; only for responses.
+    ///
+    /// Those are lines that end in LF alone, the same length twice, and space after a chunk's size.
+    var isLenient: Bool = false
     /// Fields of a head, and of a trailer section; above that 431.
     package var fields = 100
     /// Bytes of all field lines of a head, and of a trailer section; above that 431.

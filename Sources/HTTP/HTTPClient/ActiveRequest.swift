@@ -103,6 +103,9 @@ package final class ActiveRequest {
     /// The socket to which the next bytes of the request's body may go within the kernel.
     package var directSocket: Int32? { isSent ? connection?.directSocket : nil }
 
+    /// Whether the socket has taken the head, and all of the body that was written.
+    package var isFlushed: Bool { isSent && connection?.isFlushed != false }
+
     /// This many bytes have gone to `directSocket`.
     package func passed(_ count: Int) { connection?.passedOn(count) }
 

@@ -67,7 +67,7 @@ package final class UpstreamClient: Sendable {
         _ completion: @escaping @Sendable (UpstreamCheck) -> Void
     ) -> UpstreamRequest {
         var request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
-        if let host { request.fields.append("Host", host) }
+        if let host { request.fields.append(.host, host) }
         return check(request, for: path == nil ? .connectionCheck : .check, completion)
     }
 

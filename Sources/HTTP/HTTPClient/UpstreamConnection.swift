@@ -119,6 +119,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         endTurn()
     }
 
+    var isFlushed: Bool { machine.unsentCount == 0 }
     var directSocket: Int32? { tls == nil && machine.directRoom > 0 ? socket.number : nil }
 
     func passedOn(_ count: Int) {
@@ -217,6 +218,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
                 case .bytes(0): machine.receiveEnd()
                 case .bytes(let count):
                     machine.receive(.init(rebasing: buffer[..<count]), at: now)
+                    if tls?.hasEnded == true { machine.receiveEnd() }
                 }
             }
         } catch {
@@ -332,7 +334,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             if failure == .closed, machine.hasReceived, !exchange.hasHead {
                 exchange.report(.unfinishedHead)
             }
-            let isStale = failure == .closed && hasServed && !machine.hasReceived
+            // What is no status line may be the surplus of the previous response.
+            let isStray: Bool = failure == .malformed(.statusLine)
+            let isStale = hasServed && (isStray || failure == .closed && !machine.hasReceived)
             close()
             // A retry must not meet another connection that the upstream has given up.
             if isStale { upstream.closeIdle() }

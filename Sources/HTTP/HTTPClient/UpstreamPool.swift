@@ -51,8 +51,8 @@ final class UpstreamPool {
         -> ActiveRequest
     {
         var request = request
-        if !request.fields.contains("Host") {
-            request.fields.append("Host", shared.settings.address.authority)
+        if !request.fields.contains(.host) {
+            request.fields.append(.host, shared.settings.address.authority)
         }
         let isValid: Bool = request.isValid
         let exchange = ActiveRequest(request, for: purpose, upstream: self, listener: listener)

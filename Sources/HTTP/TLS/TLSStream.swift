@@ -42,6 +42,14 @@ package final class TLSStream {
 
     deinit { copenssl_stream_free(pointer) }
 
+    /// Lets the client choose HTTP/2; call it before the handshake.
+    package func offerHTTP2() { copenssl_offer_http2(pointer) }
+
+    package var speaksHTTP2: Bool { copenssl_speaks_http2(pointer) != 0 }
+
+    /// Whether the stream has ended behind the bytes of the last read, which epoll cannot report.
+    package var hasEnded: Bool { copenssl_has_ended(pointer) != 0 }
+
     /// Carries the handshake on, as far as the socket allows.
     package func shakeHands() -> Step {
         let step: copenssl_step = copenssl_shake_hands(pointer)

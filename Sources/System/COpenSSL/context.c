@@ -44,14 +44,14 @@ static int has_ended(void) {
 
 // MARK: Contexts
 
-/// Chooses HTTP/1.1, or else 1.0 (RFC 7301). A client that knows other protocols alone is refused.
+/// Chooses the latest version of HTTP that both ends have (RFC 7301), or refuses the client.
 static int choose_protocol(SSL *connection, const unsigned char **chosen, unsigned char *length,
                            const unsigned char *offered, unsigned int count, void *unused) {
-    static const char names[][9] = {"http/1.1", "http/1.0"};
-    (void)connection, (void)unused;
-    for (int n = 0; n < 2; n++) {
+    static const char *const names[] = {"h2", "http/1.1", "http/1.0"};
+    (void)unused;
+    for (int n = copenssl_offers_http2(connection) ? 0 : 1; n < 3; n++) {
         for (unsigned int i = 0; i < count; i += 1 + offered[i]) {
-            if (offered[i] != sizeof *names - 1 || i + sizeof *names > count) continue;
+            if (offered[i] != strlen(names[n]) || i + 1 + offered[i] > count) continue;
             if (memcmp(offered + i + 1, names[n], offered[i]) != 0) continue;
             *chosen = offered + i + 1;
             *length = offered[i];

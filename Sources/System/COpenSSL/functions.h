@@ -166,6 +166,7 @@
     F(SSL_do_handshake) \
     F(SSL_free) \
     F(SSL_get0_param) \
+    F(SSL_get0_alpn_selected) \
     F(SSL_get0_peer_certificate) \
     F(SSL_get0_verified_chain) \
     F(SSL_get_error) \
@@ -208,6 +209,8 @@ char *copenssl_pem(X509 *certificate, EVP_PKEY *key);
 int copenssl_fingerprint_of(const X509 *certificate, copenssl_fingerprint *print);
 /// When a server accepted the connection, in seconds since 1970.
 int64_t copenssl_accepted_at(const SSL *connection);
+/// Whether `copenssl_offer_http2` was called for a server's connection.
+int copenssl_offers_http2(const SSL *connection);
 /// Has a server's tickets end with the certificates of their clients.
 void copenssl_limit_tickets(SSL_CTX *context);
 /// See `copenssl_peer_proof`.

@@ -22,6 +22,9 @@ struct copenssl_stream {
     uint8_t has_ended;
     uint8_t is_broken;
     uint8_t is_plain;
+    /// Whether the peer's closure alert has been read.
+    uint8_t is_closed;
+    uint8_t offers_http2;
 };
 
 // MARK: The socket, as OpenSSL sees it
@@ -137,6 +140,20 @@ int64_t copenssl_accepted_at(const SSL *connection) {
     return stream->accepted_at;
 }
 
+void copenssl_offer_http2(copenssl_stream *stream) { stream->offers_http2 = 1; }
+
+int copenssl_offers_http2(const SSL *connection) {
+    const copenssl_stream *stream = libcrypto.BIO_get_data(libssl.SSL_get_rbio(connection));
+    return stream->offers_http2;
+}
+
+int copenssl_speaks_http2(const copenssl_stream *stream) {
+    const unsigned char *name = NULL;
+    unsigned int length = 0;
+    libssl.SSL_get0_alpn_selected(stream->connection, &name, &length);
+    return length == 2 && memcmp(name, "h2", 2) == 0;
+}
+
 copenssl_stream *copenssl_connect(copenssl_context context, int socket, const char *host) {
     copenssl_stream *stream = new_stream(context, socket);
     if (stream == NULL) return NULL;
@@ -228,6 +245,7 @@ long copenssl_read(copenssl_stream *stream, void *buffer, size_t count, int *is_
             int error = libssl.SSL_get_error(stream->connection, 0);
             result = error == SSL_ERROR_ZERO_RETURN ? 0 : COPENSSL_BROKEN;
             stream->is_broken = result == COPENSSL_BROKEN;
+            stream->is_closed = result == 0;
             break;
         } else if (!may_receive || stream->is_drained) {
             break;
@@ -237,6 +255,8 @@ long copenssl_read(copenssl_stream *stream, void *buffer, size_t count, int *is_
     *is_drained = stream->is_drained && result == COPENSSL_BLOCKED;
     return taken > 0 ? (long)taken : result;
 }
+
+int copenssl_has_ended(const copenssl_stream *stream) { return stream->is_closed; }
 
 long copenssl_write(copenssl_stream *stream, const void *first, size_t first_count,
                     const void *second, size_t second_count) {

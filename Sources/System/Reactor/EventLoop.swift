@@ -38,7 +38,7 @@ package final class EventLoop {
 
     private struct Registration {
         let generation: UInt32
-        let handler: any ReadinessHandler
+        var handler: any ReadinessHandler
     }
 
     private enum Action {
@@ -117,6 +117,11 @@ package final class EventLoop {
             preconditionFailure("descriptor \(number) is not registered")
         }
         try poller.modify(number, interest, token: token(number, registration.generation))
+    }
+
+    /// Gives the events of a watched descriptor to another handler.
+    package func replaceHandler(of number: Int32, by handler: any ReadinessHandler) {
+        registrations[Int(number)]?.handler = handler
     }
 
     /// Ends the watch; call this before closing the descriptor.

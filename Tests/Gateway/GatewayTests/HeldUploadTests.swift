@@ -19,6 +19,7 @@ import Testing
 
             init(_ loop: EventLoop, _ upload: Upload) { (self.loop, self.upload) = (loop, upload) }
 
+            var departure: Departure? { .closed }
             var takesDirectContent: Bool { false }
             var directSocket: Int32? { nil }
             func perform(_ action: StreamedExchange.Action) {}
@@ -89,10 +90,22 @@ import Testing
         await upload.end()
     }
 
-    @Test func `half a body reaches no application`() async throws {
-        let budget = HeldUpload.Budget(disk: disk)
+    @Test(arguments: [0, 100]) func `half a body reaches the application as one that breaks off`(
+        memory: Int
+    ) async throws {
+        disk.set(limit: 1 << 20)
+        let budget = HeldUpload.Budget(memory: memory, disk: disk)
         let upload = try Upload(within: budget)
         await upload.receive(.content([1]), .left)
+        try eventually { upload.events == [.content([1]), .left] }
+        #expect(!budget.isCollecting)
+        await upload.end()
+    }
+
+    @Test func `a request whose body has not begun reaches no application`() async throws {
+        let budget = HeldUpload.Budget(disk: disk)
+        let upload = try Upload(within: budget)
+        await upload.receive(.left)
         #expect(upload.events == [] && !budget.isCollecting)
         await upload.end()
     }

@@ -15,20 +15,19 @@ import Wire
 
 /// Where a visitor's request goes, who the visitor is, and how many may come.
 @Suite(.scoped) struct VisitorTests {
-    private let table: SiteTable = SiteTable(
-        [
+    private let table: SiteTable = {
+        var settings = PublicSettings()
+        settings.publications = [
             "a.test": "web", "a.test/api": "api", "a.test/api/v2/": "v2", "*.a.test": "any",
             "b.test/api": "api",
         ]
         .compactMap { place, name in ServiceName(name).flatMap { Publication(place, service: $0) } }
-    )
+        return SiteTable(settings)
+    }()
 
     private func result(_ host: String, _ path: String) -> String {
-        switch table.site(at: host)?.site.match(path) {
-        case .service(let name): name.text
-        case .ambiguous: "400"
-        case .nothing, nil: "404"
-        }
+        guard let site = table.site(at: host)?.site, path.hasPrefix("/") else { return "404" }
+        return site.route(to: path).map { $0.key?.service.text ?? "404" } ?? "400"
     }
 
     @Test func `the longest prefix wins, if all servers would agree on it`() {

@@ -170,6 +170,23 @@ import Testing
         #expect(shares(&balancer, among: four, from: start).keys.sorted() == ["a", "b"])
     }
 
+    @Test func `a visitor stays at an ejected instance, unless its member is silent`() throws {
+        let service = try #require(ServiceName("web"))
+        for affinity in [
+            Affinity.instance(InstanceDigest(of: InstanceKey("a"), in: service)),
+            .address(.init(of: "::1")),
+        ] {
+            var balancer = Balancer(seed: 1)
+            let first = balancer.begin(among: four, for: affinity, at: start)
+            let own = try #require(first)
+            for _ in 0..<10 { balancer.responded(own, status: 502, after: .zero, at: start) }
+            #expect(shares(&balancer, among: four, from: start)[own.member] == nil)
+            #expect(balancer.begin(among: four, for: affinity, at: start) == own)
+            balancer.fellSilent(own.member, at: start + .seconds(1))
+            #expect(balancer.begin(among: four, for: affinity, at: start + .seconds(1)) != own)
+        }
+    }
+
     @Test(arguments: [false, true], ["a", "b"])
     func `weights are shares, also of keys and under load`(_ isSticky: Bool, _ member: String) {
         let canary = InstanceKey(member, InstanceID("canary"))

@@ -3,6 +3,7 @@
 import Foundation
 import HTTP1
 import HTTPServer
+import Synchronization
 import TestSupport
 import Testing
 
@@ -82,6 +83,35 @@ import Testing
             #expect(try other.response().status == 200)
             for _ in 0..<60 { #expect(try client.response().body.utf8.count == 1_000_000) }
         }
+    }
+
+    @Test func `a request does not wait for all that another client has pipelined`() async throws {
+        let order = Mutex<[String]>([])
+        let other = Mutex<TestConnection?>(nil)
+        var router = Router()
+        router.onEverything("all") { request, _ in
+            let count: Int = order.withLock {
+                $0.append(request.path); return $0.count
+            }
+            if count == 2 {
+                try? other.withLock { $0 }?.send("GET /other HTTP/1.1\r\nHost: a\r\n\r\n")
+            }
+            return .now(Response())
+        }
+        let server = try Server.start(
+            ServerSettings(address: .tcp(host: "127.0.0.1", port: 0)),
+            router: router,
+            logger: .silent
+        )
+        TestScope.atEnd { await server.shutdown(grace: .zero) }
+        let waiting = try TestConnection(server.boundAddress)
+        try waiting.send(hello)
+        _ = try waiting.response()
+        other.withLock { $0 = waiting }
+        let busy = try TestConnection(server.boundAddress)
+        try busy.send(String(repeating: hello, count: 500))
+        for _ in 0..<500 { _ = try busy.response() }
+        #expect(order.withLock { $0.firstIndex(of: "/other") } ?? .max < 100)
     }
 
     @Test func `a thousand idle connections do not keep another from being served`()

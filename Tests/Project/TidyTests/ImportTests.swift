@@ -30,6 +30,7 @@ import Testing
     private static let exceptions: [String: Set<String>] = [
         "Terminal": ["FoundationEssentials"],
         "WireSecurity": ["Glibc"],
+        "HTTP2": ["CNGHTTP2"],
         "Inspection": ["TLS", "GatewayAPI", "Findings", "ServiceRouting"],
         "Examples": ["Dispatch"],
     ]

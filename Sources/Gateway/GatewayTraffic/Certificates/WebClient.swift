@@ -38,7 +38,7 @@ final class WebClient: Sendable {
     {
         var request = ClientRequest(method, address.target, fields: ["User-Agent": agent])
         if let body {
-            request.fields.append("Content-Type", "application/jose+json")
+            request.fields.append(.contentType, "application/jose+json")
             request.length = .known(body.count)
         }
         let client = try client(for: address.server)

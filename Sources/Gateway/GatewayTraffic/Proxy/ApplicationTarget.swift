@@ -52,7 +52,7 @@ struct ForwardedAddress {
         let host = first("X-Forwarded-Host").flatMap { Self.isHost($0) ? $0 : nil }
         return PublicAddress(
             scheme: scheme,
-            authority: host ?? request.fields["Host"] ?? "",
+            authority: host ?? request.fields[.host] ?? "",
             prefix: outerPrefix + prefix
         )
     }
@@ -67,7 +67,7 @@ struct ForwardedAddress {
 
     /// The clients of earlier proxies, and then that of this node.
     func clients(_ client: String?) -> String {
-        let earlier = isBelieved ? request.fields.values(of: "X-Forwarded-For") : []
+        let earlier = isBelieved ? request.fields.values(of: .forwardedFor) : []
         return (earlier + (client.map { [$0] } ?? [])).joined(separator: ", ")
     }
 

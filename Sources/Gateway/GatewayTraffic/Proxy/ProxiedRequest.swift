@@ -23,16 +23,6 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         var takesBody: Bool = true
     }
 
-    private enum Body {
-        /// The client sends nothing before 100 Continue; can go to flowing.
-        case awaitingContinue
-        /// The bytes of another protocol follow the response 101; can go to flowing.
-        case awaitingUpgrade
-        /// Can go to ended.
-        case flowing
-        case ended
-    }
-
     private enum Reply {
         /// Can go to any other.
         case awaited
@@ -43,8 +33,6 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         case over
     }
 
-    /// Asks the client for content only when there is room for this many bytes.
-    private static let step: Int = 64 * 1024
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade: Duration = .seconds(3_600)
 
@@ -57,9 +45,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     /// `nil` for a request to one member's upstream.
     private var failover: Failover?
     private var attempt: Attempt?
-    private var body: Body
-    /// Bytes that the client was asked for and has not sent.
-    private var wanted: Int
+    private var body: RequestBody
     private var reply: Reply = .awaited
     private var download = Download()
 
@@ -72,15 +58,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     ) {
         self.proxy = proxy
         self.record = record
-        self.wanted = wanted
-        body =
-            if order.head.isUpgrade {
-                .awaitingUpgrade
-            } else if order.head.length == .none {
-                .ended
-            } else {
-                order.head.expectsContinue ? .awaitingContinue : .flowing
-            }
+        body = RequestBody(of: order.head, wanted: wanted, limit: order.front.policy?.maxBody)
         self.order = order
     }
 
@@ -123,11 +101,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             on: loop,
             for: self
         )
-        attempt = Attempt(
-            member: member,
-            transport: transport,
-            isLocal: transport is ApplicationTransport
-        )
+        let isLocal: Bool = type(of: transport) == ApplicationTransport.self
+        attempt = Attempt(member: member, transport: transport, isLocal: isLocal)
         failover?.watch { number, failure, isCertain in
             address.post {
                 ($0 as? ProxiedRequest)?.interrupt(number, after: failure, isCertain: isCertain)
@@ -138,7 +113,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             if let trailers = kept.trailers { transport.finish(trailers: trailers) }
         }
         // An application on this host has admitted the request by now.
-        if body == .awaitingContinue, transport is ApplicationTransport { body = .flowing }
+        if isLocal { body.proceed() }
         requestContent()
     }
 
@@ -151,7 +126,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             return next
         }
         record.noteLastAttempt(problem, failure.kind)
-        failover?.end(after: failure.kind)
+        failover?.end(after: record.isClientsFault ? .final : failure.kind)
         if failure.isClientsFault, failover?.doubt == nil { record.isClientsFault = true }
         refuse(failover?.doubt ?? problem)
         return nil
@@ -187,8 +162,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         switch (event, reply) {
         case (_, .over): break
         case (.content(let bytes), _):
-            wanted -= bytes.count
             record.bytesIn += bytes.count
+            guard body.take(bytes.count) else { return refuse(.server(ServerProblem(body.excess))) }
             failover?.keep(bytes)
             if attempt?.takesBody == true { attempt?.transport.write(bytes) }
             requestContent()
@@ -196,32 +171,41 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         case (.taken(let count), _): consume(download.taken(count))
         case (.overdue, .upgraded(let farewell)): endUpgrade(with: farewell)
         case (.overdue, _):
-            record.isClientsFault = body == .flowing && wanted > 0
+            record.isClientsFault = body.isAwaited
             fail(.overdue)
-        case (.left, .upgraded): finish()
-        case (.left, _):
-            proxy.counts.failed.increment()
-            record.error = RequestRecord.clientLeft
+        case (.left, .upgraded):
+            record.departure = client?.departure
             finish()
+        case (.left, _): leave(client?.departure)
         }
     }
 
+    var outlivesClient: Bool { order.front.policy != nil }
+
+    /// Ends the attempt, but for a visitor only when the application has what was sent.
+    private func leave(_ departure: Departure?) {
+        proxy.counts.failed.increment()
+        record.leave(departure)
+        let isWithdrawn: Bool = departure == .cancelled && order.head.length == .none
+        guard case .awaited = reply, outlivesClient, departure?.sparesRequest == true, !isWithdrawn
+        else { return finish() }
+        client?.loop.wait(
+            until: { self.attempt?.transport.hasDelivered != false },
+            atMost: TransportLimits.lingerTime(of: order.head.method),
+            then: finish
+        )
+    }
+
     private func endBody(with sent: HeaderFields) {
-        // The end of a request for an upgrade is not that of the other protocol's bytes.
-        guard body == .flowing || body == .awaitingContinue else { return }
-        body = .ended
+        guard body.end() else { return }
         let trailers: HeaderFields = RequestFilter.trailers(sent, after: order.clientFields)
         failover?.keep(trailers: trailers)
         if attempt?.takesBody == true { attempt?.transport.finish(trailers: trailers) }
     }
 
-    /// Asks the client for as much content as there is room for.
     private func requestContent() {
-        guard body == .flowing, let attempt else { return }
-        let room: Int = TransportLimits.window - wanted - attempt.transport.held
-        guard room >= Self.step else { return }
-        wanted += room
-        client?.perform(.want(room))
+        guard let attempt, let count = body.want(beside: attempt.transport) else { return }
+        client?.perform(.want(count))
     }
 
     /// A body passes within the kernel once it is too large to be kept for another attempt.
@@ -245,17 +229,27 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     func receive(_ event: TransportEvent) {
         switch event {
         case .proceed:
-            if body == .awaitingContinue { body = .flowing }
+            body.proceed()
             requestContent()
         case .room: requestContent()
         case .stopped:
             attempt?.takesBody = false
             requestContent()
+        case .response where client?.departure != nil, .whole where client?.departure != nil:
+            if record.departure == nil { record.leave(client?.departure) }
+            finish()
         case .response(let head): respond(head)
+        case .whole(let head, let content):
+            record.bytesOut = content.count
+            client?.perform(.respond(response(to: head).completed(by: content)))
+            attempt = nil
+            let client: (any StreamedClient)? = client
+            finish()
+            client?.flush()
         case .content(let content):
             guard !download.spools(content) else { return }
             write(content)
-            if body == .ended, download.beginMeasuring() { measureDownload() }
+            if body.hasEnded, download.beginMeasuring() { measureDownload() }
         case .passed(let count):
             record.bytesOut += count
             download.passed(count)
@@ -265,33 +259,35 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         }
     }
 
-    private func respond(_ head: ResponseFrame) {
-        guard let attempt else { return }
-        let isUpgrade: Bool = head.status == .switchingProtocols
-        // A member with 0.4.0 passes every 101 on.
-        guard
-            !isUpgrade
-                || UpgradeOffer(order.head.fields["Upgrade"])?.isAccepted(by: head.fields) == true
-        else { return fail(.unwantedUpgrade) }
-        let response: Response = order.front.response(
-            head,
-            from: failover?.attempt?.instance,
-            through: attempt.isLocal ? nil : proxy.access.node.routes.relay(to: attempt.member)
-        )
+    /// Notes the head of the application's response, and returns that for the client.
+    private func response(to head: ResponseFrame) -> Response {
+        let relay: String? = attempt.flatMap {
+            $0.isLocal ? nil : proxy.access.node.routes.relay(to: $0.member)
+        }
+        let response: Response = order.front.response(head, from: failover?.home, through: relay)
         let isStream: Bool = head.isStream
         if isStream { place?.becomeEndless() }
         record.status = Int(head.status.code)
         record.respond(attemptedAt: failover?.attempt?.start, isStream: isStream, proxy.monitor)
         failover?.responded(head.status)
-        guard isUpgrade else {
+        return response
+    }
+
+    private func respond(_ head: ResponseFrame) {
+        guard attempt != nil else { return }
+        guard head.status == .switchingProtocols else {
             reply = .begun
-            if !isStream, order.front.buffersBodies { download = Download(watching: head) }
-            client?.perform(.begin(response, length: head.length))
-            return
+            if order.front.policy?.buffers == true, !head.isStream {
+                download = Download(watching: head)
+            }
+            return client?.perform(.begin(response(to: head), length: head.length)) ?? ()
         }
+        // A member with 0.4.0 passes every 101 on.
+        guard UpgradeOffer(order.head.fields[.upgrade])?.isAccepted(by: head.fields) == true
+        else { return fail(.unwantedUpgrade) }
         reply = .upgraded(head.fields.upgradesToWebSocket ? WebSocketFarewell() : nil)
-        body = .flowing
-        client?.perform(.upgrade(response, idle: Self.idleUpgrade))
+        body.upgrade()
+        client?.perform(.upgrade(response(to: head), idle: Self.idleUpgrade))
         requestContent()
     }
 
@@ -357,6 +353,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
 
     /// Answers with an error; if the response has begun, closes the connection.
     private func refuse(_ problem: Problem) {
+        guard record.departure == nil else { return finish() }
         proxy.counts.failed.increment()
         record.fail(with: problem)
         if case .awaited = reply {
@@ -370,6 +367,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     }
 
     private func finish() {
+        if case .over = reply { return }
         reply = .over
         attempt.take()?.transport.cancel()
         failover?.end()
@@ -377,6 +375,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         place = nil
         download = Download()
         proxy.monitor.note(record)
-        if let address = address.take() { client?.loop.dismiss(address) }
+        // A `HeldUpload` and its request refer to each other.
+        guard let client = client.take() else { return }
+        if let address = address.take() { client.loop.dismiss(address) }
     }
 }

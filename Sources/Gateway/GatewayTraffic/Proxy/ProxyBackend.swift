@@ -26,6 +26,9 @@ package struct ProxySettings: Sendable, Equatable {
     /// its own address.
     package var keepsHost = false
 
+    /// The longest `timeout` of a site.
+    package static let longestTimeout: Duration = .seconds(86_400)
+
     package init() {}
 
     /// Whether a text can be one of `paths`, which must have the form that `ProxyPath` gives them.
@@ -39,7 +42,7 @@ package struct ProxySettings: Sendable, Equatable {
 /// A node has one without an application, from which `serving` makes one for each.
 package final class ProxyBackend: Sendable {
     /// Fields that the request has from this node, or not at all.
-    private static let replaced: FieldNames = ["expect", "pingd-login"]
+    private static let replaced: FieldNames = ["expect", "pingd-login", "pingd-timeout"]
     private static let replacedWithHost: FieldNames = replaced + ["host"]
 
     let settings: ProxySettings
@@ -85,7 +88,7 @@ package final class ProxyBackend: Sendable {
     }
 
     /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
-    package var responseTimeout: Duration { settings.timeout + .seconds(5) }
+    package var responseTimeout: Duration { settings.timeout + RequestProxy.timeoutMargin }
 
     /// Has a loop of the node run the checks of applications, which spares them a thread.
     package func run(on loop: LoopRemote) { thread.share(loop) }
@@ -119,7 +122,7 @@ package final class ProxyBackend: Sendable {
         }
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
-        let isPublic: Bool = head.fields.contains("Host")
+        let isPublic: Bool = head.fields.contains(.host)
         let address = PublicAddress(forwardedIn: head.fields).map {
             ApplicationAddress(
                 authority,
@@ -131,25 +134,28 @@ package final class ProxyBackend: Sendable {
         // The fields are filtered here too, because the peer may not have done it. Those of a
         // visitor's request then need no change, and so no copy.
         let keepsHost: Bool =
-            address == nil && head.fields.containsOnce("Host")
-            && !head.fields.contains("Connection")
+            address == nil && head.fields.containsOnce(.host)
+            && !head.fields.contains(.connection)
         var fields = head.fields.forwardable(
             except: keepsHost ? Self.replaced : Self.replacedWithHost
         )
         RequestFilter(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
             .apply(toHead: &fields)
-        if !isPublic, caller != name { fields.append("Via", via) }
+        if !isPublic, caller != name { fields.append(.via, via) }
         address?.translateRequest(&fields)
-        if address?.publicAddress.prefix.isEmpty == true { fields.remove("X-Forwarded-Prefix") }
+        if address?.publicAddress.prefix.isEmpty == true { fields.remove(.forwardedPrefix) }
         if !keepsHost {
-            fields.append("Host", address?.authority ?? head.fields["Host"] ?? authority)
+            fields.append(.host, address?.authority ?? head.fields[.host] ?? authority)
         }
-        if head.isUpgrade, let offer = UpgradeOffer(head.fields["Upgrade"]) {
-            fields.append("Upgrade", offer.text)
+        if head.isUpgrade, let offer = UpgradeOffer(head.fields[.upgrade]) {
+            fields.append(.upgrade, offer.text)
         }
         // The bytes of the other protocol are no body.
         let length: ClientRequest.Length = head.isUpgrade ? .none : head.length
         var request = ClientRequest(head.method, target, fields: fields, length: length)
+        if isPublic, let time = head.fields[.pingdTimeout].flatMap({ Int($0) }), time > 0 {
+            request.timeout = min(.milliseconds(time), ProxySettings.longestTimeout)
+        }
         if fields.logsInConnection {
             // The address tells apart the clients of a proxy, and those of a node with 0.4.0.
             let marks: [String] = [RequestProxy.loginField, "X-Forwarded-For"].map {

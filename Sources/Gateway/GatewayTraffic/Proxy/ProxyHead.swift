@@ -15,7 +15,7 @@ package struct ProxyHead: Sendable {
     /// `Forwarded` names the host, and the proxied head has the expectation of its own.
     private static let replaced: FieldNames = [
         "host", "expect", "http2-settings", "x-forwarded-for", "x-forwarded-host",
-        "x-forwarded-proto", "x-forwarded-prefix", "pingd-login",
+        "x-forwarded-proto", "x-forwarded-prefix", "pingd-login", "pingd-timeout",
     ]
 
     /// This node's name as `Via` has it.
@@ -45,8 +45,8 @@ package struct ProxyHead: Sendable {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
         var fields = request.fields.forwardable(except: Self.replaced)
         fields.reserve(384)
-        if hidesToken { fields.remove("Authorization") }
-        fields.append("Via", request.version == .http10 ? viaHTTP10 : viaHTTP11)
+        if hidesToken { fields.remove(.authorization) }
+        fields.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
         addAddresses(request, target.address, to: &fields)
         return Self.proxied(request, path: target.path, fields)
     }
@@ -55,9 +55,9 @@ package struct ProxyHead: Sendable {
     static func proxied(_ request: Request, path: String, _ fields: consuming HeaderFields)
         -> RequestFrame
     {
-        if !fields.contains("X-Request-Id") { fields.append("X-Request-Id", request.id) }
+        if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
         let upgrade = Self.upgrade(request)
-        if let upgrade { fields.append("Upgrade", upgrade.text) }
+        if let upgrade { fields.append(.upgrade, upgrade.text) }
         let length: ClientRequest.Length =
             switch request.length {
             // The bytes of the other protocol are the body.
@@ -86,7 +86,7 @@ package struct ProxyHead: Sendable {
 
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
     private func hasPassed(_ fields: HeaderFields) -> Bool {
-        fields.values(of: "Via").contains { value in
+        fields.values(of: .via).contains { value in
             value.parts(separatedBy: ",").contains { hop in
                 hop.utf8.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
                     .dropFirst().first?.elementsEqual(token.utf8) == true
@@ -108,10 +108,10 @@ package struct ProxyHead: Sendable {
         earlier.filter.apply(toHead: &fields)
         fields.append("Forwarded", "for=\(node ?? "unknown")\(host);proto=\(address.scheme)")
         let clients = earlier.clients(client)
-        if !clients.isEmpty { fields.append("X-Forwarded-For", clients) }
-        if !address.authority.isEmpty { fields.append("X-Forwarded-Host", address.authority) }
-        fields.append("X-Forwarded-Proto", address.scheme)
-        fields.append("X-Forwarded-Prefix", address.prefix)
+        if !clients.isEmpty { fields.append(.forwardedFor, clients) }
+        if !address.authority.isEmpty { fields.append(.forwardedHost, address.authority) }
+        fields.append(.forwardedProto, address.scheme)
+        fields.append(.forwardedPrefix, address.prefix)
     }
 
     /// The client's IP address; `nil` if it has none, on a unix socket.
@@ -129,7 +129,7 @@ package struct ProxyHead: Sendable {
         // It would send clients of the whole node to another server (RFC 7838).
         fields.remove("Alt-Svc")
         fields.reserve(8 + viaHTTP11.utf8.count)
-        fields.append("Via", viaHTTP11)
+        fields.append(.via, viaHTTP11)
         return (Response(head.status, fields: fields), head.length)
     }
 }

@@ -116,7 +116,7 @@ package struct ProxyRoute: Sendable {
         switch scope {
         case .all: return
         case .host(let name):
-            let host = HostPort(authority: request.fields["Host"] ?? "").host
+            let host = HostPort(authority: request.fields[.host] ?? "").host
             guard HostName.canonical(host) == name else { throw .proxyElsewhere(name) }
         case .elsewhere(let address): throw .proxyElsewhere(address)
         }

@@ -19,10 +19,10 @@ struct PublicAddress: Equatable, Sendable {
 
     /// The address that the other node has told in `fields`; `nil` if that is an older pingd.
     init?(forwardedIn fields: HeaderFields) {
-        guard let prefix = fields["X-Forwarded-Prefix"] else { return nil }
+        guard let prefix = fields[.forwardedPrefix] else { return nil }
         self.prefix = prefix
-        authority = fields["X-Forwarded-Host"] ?? ""
-        scheme = fields["X-Forwarded-Proto"] ?? "http"
+        authority = fields[.forwardedHost] ?? ""
+        scheme = fields[.forwardedProto] ?? "http"
     }
 
     init(scheme: String = "http", authority: String = "", prefix: String) {

@@ -14,8 +14,8 @@ import ServiceRouting
 protocol ClientFront: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String? { get }
-    /// Whether clients may be slow, so that bodies wait here and not at the application.
-    var buffersBodies: Bool { get }
+    /// `nil` unless the client is a visitor of a public site.
+    var policy: SitePolicy? { get }
 
     /// The head for the application; throws if the request must not be proxied.
     func head(of request: Request) throws(Problem) -> RequestFrame
@@ -30,7 +30,7 @@ protocol ClientFront: Sendable {
 
 extension ClientFront {
     var forwardedClient: String? { nil }
-    var buffersBodies: Bool { false }
+    var policy: SitePolicy? { nil }
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
 }
 
@@ -50,6 +50,8 @@ package final class RequestProxy: Sendable {
         let key: Affinity?
         let destination: Destination
         let front: any ClientFront
+        /// Bytes of the body that this node has collected, and so can give to any instance.
+        var heldBytes: Int = 0
     }
 
     /// Where a request goes first.
@@ -62,6 +64,9 @@ package final class RequestProxy: Sendable {
 
     /// The field that tells the instance's node whose login a request is a step of.
     static let loginField: String = "Pingd-Login"
+
+    /// How much longer than the instance's node this one waits, so that the other's error counts.
+    static let timeoutMargin: Duration = .seconds(5)
 
     let access: NodeAccess
     let traffic: ServiceTraffic
@@ -95,6 +100,10 @@ package final class RequestProxy: Sendable {
         self.services = services
     }
 
+    func timeout(of policy: SitePolicy?) -> Duration {
+        policy?.timeout.map { $0 + Self.timeoutMargin } ?? timeout
+    }
+
     func serve(
         _ request: Request,
         _ client: StreamedExchange,
@@ -118,7 +127,8 @@ package final class RequestProxy: Sendable {
                     "\(UInt(bitPattern: client.connection.hashValue))"
                 )
             }
-            let collects: Bool = front.buffersBodies && uploads.collects(head)
+            let policy: SitePolicy? = front.policy
+            let collects: Bool = policy?.buffers == true && uploads.collects(head)
             if collects { head.expectsContinue = false }
             let order = Order(
                 head: head,
@@ -127,13 +137,16 @@ package final class RequestProxy: Sendable {
                 destination: destination,
                 front: front
             )
-            guard collects else {
-                return .attach(timeout: timeout, ProxiedRequest(order, record, of: self))
-            }
-            let upload = HeldUpload(after: request.fields, within: uploads) { [record] in
-                self.begin(order, record, after: $0)
-            }
-            return .attach(timeout: timeout, upload)
+            var listener: any StreamedListener =
+                if collects, let policy {
+                    HeldUpload(after: request.fields, policy, within: uploads) { [record] in
+                        self.begin(order, record, after: $0)
+                    }
+                } else {
+                    ProxiedRequest(order, record, of: self)
+                }
+            if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
+            return .attach(timeout: timeout(of: policy), listener)
         } catch {
             return refuse(record, error, with: front.response(for: error))
         }
@@ -152,12 +165,20 @@ package final class RequestProxy: Sendable {
         var order: Order = order
         var record: RequestRecord = record
         switch upload {
-        case .abandoned(let bytes):
-            record.error = RequestRecord.clientLeft
+        case .abandoned(let bytes, let departure):
+            record.leave(departure)
+            record.bytesIn = bytes
+            noteFailure(record)
+            return nil
+        case .tooLarge(let bytes):
+            record.status = Int(HTTPStatus.contentTooLarge.code)
+            record.error = RequestRecord.bodyTooLarge
             record.bytesIn = bytes
             noteFailure(record)
             return nil
         case .collected(let length, let wanted):
+            // A body from the disk comes at the instance's pace, so a refusal follows within this.
+            order.heldBytes = max(wanted, KeptBody.limit)
             // Django takes a body in chunks for an empty one.
             if let length { order.head.length = .known(length) }
             return ProxiedRequest(order, record, wanted: wanted, of: self)
@@ -237,7 +258,13 @@ package final class RequestProxy: Sendable {
             guard let first = traffic.begin(at: service, key: key) else {
                 throw .noHealthyInstance(service)
             }
-            let failover = Failover(first, of: traffic, key: key, for: head)
+            let failover = Failover(
+                first,
+                of: traffic,
+                key: key,
+                for: head,
+                holding: order.heldBytes
+            )
             return Course(member: first.member, place: place, failover: failover)
         }
     }
@@ -273,7 +300,7 @@ enum ForwardLimit: Equatable {
 
     /// - `hops`: the number of intermediaries up to the application.
     init(_ request: Request, hops: UInt32) {
-        guard let text = request.fields["Max-Forwards"], !text.isEmpty,
+        guard let text = request.fields[.maxForwards], !text.isEmpty,
             [.options, .other("TRACE")].contains(request.method),
             text.utf8.allSatisfy({ (0x30...0x39).contains($0) })
         else {

@@ -40,7 +40,7 @@ package struct HostRedirect: Equatable, Sendable {
         // The visitor's port leads to this node, and says nothing about a host elsewhere.
         let isHere: Bool =
             settings.publishedName(of: host) != nil || settings.redirect(of: host) != nil
-        let port: String? = isHere ? HostPort(authority: request.fields["Host"] ?? "").port : nil
+        let port: String? = isHere ? HostPort(authority: request.fields[.host] ?? "").port : nil
         let authority: String = host + (port.map { ":" + $0 } ?? "")
         return .redirect(request, to: (isSecure ? "https://" : "http://") + authority)
     }

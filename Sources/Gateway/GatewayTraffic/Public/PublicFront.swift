@@ -38,7 +38,7 @@ struct PublicFront: ClientFront {
     init(_ request: Request, trusting proxies: TrustedProxies) {
         isFromProxy = proxies.contains(request.client)
         forwardedClient = isFromProxy ? Self.visitor(in: request.fields, behind: proxies) : nil
-        let scheme: String? = isFromProxy ? request.fields["X-Forwarded-Proto"] : nil
+        let scheme: String? = isFromProxy ? request.fields[.forwardedProto] : nil
         let first: String? = scheme?.part(before: ",").withoutOuterSpace.lowercased()
         // Traefik writes `wss` for a WebSocket.
         isSecure = first ?? request.scheme == "https" || first == "wss"
@@ -46,7 +46,7 @@ struct PublicFront: ClientFront {
 
     /// The last address that is not a trusted proxy's; the visitor may have made up those before.
     static func visitor(in fields: HeaderFields, behind proxies: TrustedProxies) -> String? {
-        let entries: [String] = fields.values(of: "X-Forwarded-For").flatMap {
+        let entries: [String] = fields.values(of: .forwardedFor).flatMap {
             $0.parts(separatedBy: ",")
         }
         var visitor: SocketAddress?
@@ -61,6 +61,18 @@ struct PublicFront: ClientFront {
         return visitor?.unmapped.host
     }
 
+    /// The address by which a site admits a visitor; `nil` if a trusted proxy names none that is valid.
+    static func address(
+        of client: SocketAddress,
+        _ fields: HeaderFields,
+        trusting proxies: TrustedProxies
+    )
+        -> SocketAddress?
+    {
+        guard proxies.contains(client), fields.contains(.forwardedFor) else { return client }
+        return visitor(in: fields, behind: proxies).flatMap { SocketAddress(literal: $0, port: 0) }
+    }
+
     func head(of request: Request) throws(Problem) -> RequestFrame {
         guard !Self.isInLoop(request.fields) else { throw .proxyLoop }
         var fields: HeaderFields = request.fields.forwardable(except: Self.replaced)
@@ -69,34 +81,34 @@ struct PublicFront: ClientFront {
         fields.removeAll(like: Self.ofNodes)
         fields.reserve(320)
         // Added anew, because `Connection: Host` would remove it.
-        let host: String = request.fields["Host"] ?? ""
-        fields.append("Host", host)
-        fields.append("CDN-Loop", Self.pseudonym)
+        let host: String = request.fields[.host] ?? ""
+        fields.append(.host, host)
+        fields.append(.cdnLoop, Self.pseudonym)
         var clients: String =
             if case .unix = request.client { "" } else { request.client.unmapped.host }
         if isFromProxy {
-            clients = (request.fields.values(of: "X-Forwarded-For") + [clients]).filter {
+            clients = (request.fields.values(of: .forwardedFor) + [clients]).filter {
                 !$0.isEmpty
             }.joined(separator: ", ")
         }
-        if !clients.isEmpty { fields.append("X-Forwarded-For", clients) }
+        if !clients.isEmpty { fields.append(.forwardedFor, clients) }
         fields.append(
             "X-Forwarded-Host",
-            isFromProxy ? request.fields["X-Forwarded-Host"] ?? host : host
+            isFromProxy ? request.fields[.forwardedHost] ?? host : host
         )
-        fields.append("X-Forwarded-Proto", isSecure ? "https" : "http")
+        fields.append(.forwardedProto, isSecure ? "https" : "http")
         return ProxyHead.proxied(request, path: request.path, fields)
     }
 
     /// Counts `Via` too, in which 0.4.0 writes the name.
     private static func isInLoop(_ fields: HeaderFields) -> Bool {
-        guard fields.contains("CDN-Loop") || fields.contains("Via") else { return false }
-        return (fields.values(of: "CDN-Loop") + fields.values(of: "Via"))
+        guard fields.contains(.cdnLoop) || fields.contains(.via) else { return false }
+        return (fields.values(of: .cdnLoop) + fields.values(of: .via))
             .flatMap { $0.parts(separatedBy: ",") }
             .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
     }
 
-    var buffersBodies: Bool { true }
+    var policy: SitePolicy? { .standard }
 
     /// A visitor cannot choose the instance.
     func key(of request: Request) -> Affinity? { nil }
@@ -135,5 +147,19 @@ extension Response {
             fields: fields,
             body: Array("\(status.code) \(status.reason)\n".utf8)
         )
+    }
+}
+
+extension Request {
+    /// The response to a call of gRPC, which needs HTTP/2 up to the application; gRPC-Web does not.
+    var refusalOfGRPC: Response? {
+        guard isHTTP2, fields[.contentType]?.part(before: "+") == "application/grpc" else {
+            return nil
+        }
+        let fields: HeaderFields = [
+            "Content-Type": "application/grpc", "Grpc-Status": "12",
+            "Grpc-Message": "A public site cannot carry gRPC; use a forward.",
+        ]
+        return Response(HTTPStatus(501), fields: fields)
     }
 }

@@ -19,16 +19,11 @@ package final class PublicRoute: Sendable {
         let settings: PublicSettings
         let sites: SiteTable
         let list: SiteList
-        /// Whether no site has stickiness, pages or maintenance, so that no request looks for them.
-        let isPlain: Bool
 
         init(_ settings: PublicSettings) {
             self.settings = settings
-            sites = SiteTable(settings.publications, redirected: Array(settings.redirects.keys))
+            sites = SiteTable(settings)
             list = SiteList(settings)
-            isPlain =
-                settings.stickiness.isEmpty && settings.pages.byHost.isEmpty
-                && settings.maintenance.isEmpty
         }
     }
 
@@ -46,6 +41,7 @@ package final class PublicRoute: Sendable {
     private let proxy: RequestProxy
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
+    private let passwords = PasswordGate()
     private let challenges = ChallengeFiles()
     private let rules = Mutex(Rules(PublicSettings()))
     private let sources = Mutex(Sources())
@@ -81,6 +77,8 @@ package final class PublicRoute: Sendable {
     package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
         rules.withLock { $0 }.settings.balancers.contains(peer)
     }
+
+    package var offersHTTP2: Bool { rules.withLock { $0 }.settings.offersHTTP2 }
 
     /// Has a listener show the present certificates from now on.
     package func showCertificates(at server: Server) {
@@ -140,14 +138,22 @@ package final class PublicRoute: Sendable {
         var router = Router()
         router.problem = { .bare($0.status) }
         router.onEverything("public") { self.serve($0, $1, redirect) }
-        // A reload ends the open requests to what is no longer published.
-        router.admission = { head in
-            let site = self.rules.withLock { $0 }.sites.site(at: head.fields["Host"] ?? "")?.site
-            if case .service? = site?.match(head.path) { return nil }
-            if site?.isRedirected == true, head.path.hasPrefix("/") { return nil }
-            return ChallengeFiles.isChallenge(head.path) ? nil : .bare(.notFound)
-        }
+        router.admission = { self.admits($0) ? nil : .bare(.notFound) }
         return router
+    }
+
+    /// Whether an open request may go on after a reload.
+    private func admits(_ head: RequestHeadInfo) -> Bool {
+        let rules: Rules = rules.withLock { $0 }
+        guard let site = rules.sites.site(at: head.fields[.host] ?? "")?.site,
+            let route = site.route(to: head.path),
+            route.key != nil || site.isRedirected, head.path.hasPrefix("/")
+        else { return ChallengeFiles.isChallenge(head.path) }
+        let visitor = head.client.flatMap {
+            PublicFront.address(of: $0, head.fields, trusting: rules.settings.proxies)
+        }
+        return route.policy.allows(visitor)
+            && route.policy.passwords.map { passwords.knows(head.fields, in: $0) } != false
     }
 
     private func serve(_ request: Request, _ client: StreamedExchange, _ redirect: SecureRedirect?)
@@ -158,43 +164,105 @@ package final class PublicRoute: Sendable {
         if path == rules.settings.readyPath {
             return .now(.bare(isReady ? .ok : .serviceUnavailable))
         }
-        let found = rules.sites.site(at: request.fields["Host"] ?? "")
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
         let front = PublicFront(request, trusting: rules.settings.proxies)
-        switch found?.site.match(path) {
-        case .nothing, nil:
-            guard let found, found.site.isRedirected, path.hasPrefix("/"),
-                let target = rules.settings.redirect(of: found.host)
-            else { return answer(request, front, .bare(.notFound), error: "not-found") }
-            let response: Response = target.response(
+        guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
+            return answer(request, front, .bare(.notFound), error: "not-found", .standard)
+        }
+        guard let route = site.route(to: path) else {
+            return answer(
+                request,
+                front,
+                .bare(.badRequest),
+                error: "bad-request",
+                site.whole.policy
+            )
+        }
+        let policy: SitePolicy = route.policy
+        let upgrade: SecureRedirect? = isChallenge ? nil : redirect
+        guard let key = route.key, path.hasPrefix("/") else {
+            guard site.isRedirected, path.hasPrefix("/"),
+                let target = rules.settings.redirect(of: host)
+            else { return answer(request, front, .bare(.notFound), error: "not-found", policy) }
+            let response = target.response(
                 to: request,
                 isSecure: front.isSecure,
-                upgrade: isChallenge ? nil : redirect,
+                upgrade: upgrade,
                 rules.settings
             )
-            return answer(request, front, response, error: nil)
-        case .ambiguous: return answer(request, front, .bare(.badRequest), error: "bad-request")
-        case .service(let service):
-            if let redirect, !front.isSecure, !isChallenge, let host = found?.host,
-                rules.settings.requiresTLS(host)
-            {
-                return answer(request, front, redirect.response(to: request, at: host), error: nil)
-            }
-            let site: SiteKey? = found?.site.keys.first { $0.service == service }
-            guard !rules.isPlain, let host = found?.host else {
-                return proxy.serve(request, client, front: front, to: .service(service), for: site)
-            }
-            let pages: ErrorPages = rules.settings.pages
-            if !isChallenge, rules.settings.isInMaintenance(host) {
-                return answer(request, front, pages.maintenance(at: host), error: "maintenance")
-            }
-            let stickiness: Stickiness? = rules.settings.stickiness[service]
-            let own: any ClientFront =
-                stickiness == nil && pages.byHost.isEmpty
-                ? front : SiteFront(front, of: request, at: host, to: service, stickiness, pages)
-            return proxy.serve(request, client, front: own, to: .service(service), for: site)
+            return answer(request, front, response, error: nil, policy)
         }
+        if let upgrade, !front.isSecure, site.requiresTLS ?? rules.settings.requiresTLS(host) {
+            return answer(
+                request,
+                front,
+                upgrade.response(to: request, at: host),
+                error: nil,
+                policy
+            )
+        }
+        if !isChallenge, rules.settings.isInMaintenance(host) {
+            return answer(
+                request,
+                front,
+                rules.settings.pages.maintenance(at: host),
+                error: "maintenance",
+                policy
+            )
+        }
+        if let refusal = request.refusalOfGRPC {
+            return answer(request, front, refusal, error: "grpc", policy)
+        }
+        guard !route.isPlain else {
+            return proxy.serve(request, client, front: front, to: .service(key.service), for: key)
+        }
+        let own = SiteFront(front, of: request, at: host, route, rules.settings.pages)
+        return guarded(request, front, by: policy, rules.settings.proxies) { [proxy] in
+            proxy.serve(request, client, front: own, to: .service(key.service), for: key)
+        }
+    }
+
+    /// Calls `serve` if the request has passed the policy's networks, password and size.
+    private func guarded(
+        _ request: Request,
+        _ front: PublicFront,
+        by policy: SitePolicy,
+        _ proxies: TrustedProxies,
+        serve: @escaping () -> StreamedReply
+    ) -> StreamedReply {
+        let visitor =
+            policy.isGuarded
+            ? PublicFront.address(of: request.client, request.fields, trusting: proxies) : nil
+        guard policy.allows(visitor) else {
+            return answer(request, front, .bare(.forbidden), error: "forbidden", policy)
+        }
+        func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
+            if let (response, error) = verdict.refusal {
+                return answer(request, front, response, error: error, policy)
+            }
+            guard case .bytes(let count) = request.length, count > policy.maxBody else {
+                return serve()
+            }
+            return answer(
+                request,
+                front,
+                .bare(.contentTooLarge),
+                error: RequestRecord.bodyTooLarge,
+                policy
+            )
+        }
+        guard let file = policy.passwords else { return proceed(.right) }
+        if let verdict = passwords.check(request.fields, of: visitor, in: file, later: nil) {
+            return proceed(verdict)
+        }
+        let login = PendingLogin(
+            check: { [passwords] in
+                passwords.check(request.fields, of: visitor, in: file, later: $0)
+            },
+            then: proceed
+        )
+        return .attach(timeout: proxy.timeout(of: policy), login)
     }
 
     /// Responds in place of an application, with a line in the access log.
@@ -202,14 +270,15 @@ package final class PublicRoute: Sendable {
         _ request: Request,
         _ front: PublicFront,
         _ response: Response,
-        error: String?
+        error: String?,
+        _ policy: SitePolicy
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
         record.forwardedClient = front.forwardedClient
         record.status = Int(response.status.code)
         record.error = error
         monitor.note(record)
-        return .now(response)
+        return .now(policy.applied(to: response))
     }
 
     /// Answers for any host, so that a site can have its certificate before it is published.
@@ -220,7 +289,7 @@ package final class PublicRoute: Sendable {
         _ client: StreamedExchange,
         _ settings: PublicSettings
     ) -> StreamedReply? {
-        let name = SiteTable.host(of: request.fields["Host"] ?? "")
+        let name = SiteTable.host(of: request.fields[.host] ?? "")
         if settings.acme != nil,
             let answer = answers.withLock({ $0 })?(name, ChallengeFiles.token(in: request.path))
         {
@@ -252,7 +321,7 @@ package struct SecureRedirect: Sendable {
 
     func response(to request: Request, at host: String) -> Response {
         // A visitor who asked for port 80 and arrived at another came through a mapping of ports.
-        let asked: String = HostPort(authority: request.fields["Host"] ?? "").port ?? "80"
+        let asked: String = HostPort(authority: request.fields[.host] ?? "").port ?? "80"
         let isUsual: Bool = securePort == "443" || asked == "80" && plainPort != "80"
         return .redirect(request, to: "https://\(host)\(isUsual ? "" : ":" + securePort)")
     }

@@ -21,6 +21,8 @@ package struct PublicSettings: Sendable {
 
     package var listeners: [Listener] = []
     package var publications: [Publication] = []
+    /// The setting `site`.
+    package var rules: [SitePlace: SiteRule] = [:]
     /// The targets of redirected hosts and wildcards.
     package var redirects: [String: HostRedirect] = [:]
     /// The hosts and wildcards that are in maintenance.
@@ -56,6 +58,7 @@ package struct PublicSettings: Sendable {
     package var idleTimeout: Duration = .seconds(75)
     /// Bytes on disk for the uploads and downloads of slow visitors.
     package var bufferBytes: Int = 4 << 30
+    package var offersHTTP2: Bool = true
 
     package init() {}
 

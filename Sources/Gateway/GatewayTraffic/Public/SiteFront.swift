@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
 import ServiceRouting
 
-/// Adds stickiness and the operator's pages to a `PublicFront`.
+/// Adds a site's policy, stickiness and the operator's pages to a `PublicFront`.
 ///
 /// A separate type, because a larger `PublicFront` would cost every site's requests an allocation.
 struct SiteFront: ClientFront {
     private let base: PublicFront
     private let host: String
+    private let own: SitePolicy
     private let pages: ErrorPages
     private let cookie: StickyCookie?
     private let affinity: Affinity?
@@ -20,15 +22,15 @@ struct SiteFront: ClientFront {
         _ base: PublicFront,
         of request: Request,
         at host: String,
-        to service: ServiceName,
-        _ stickiness: Stickiness?,
+        _ route: SiteRoute,
         _ pages: ErrorPages
     ) {
         self.base = base
         self.host = host
         self.pages = pages
-        cookie = stickiness == .cookie ? StickyCookie(of: service) : nil
-        if stickiness == .address {
+        own = route.policy
+        cookie = route.stickiness == .cookie ? route.key.map { StickyCookie(of: $0.service) } : nil
+        if route.stickiness == .address {
             let named = base.forwardedClient.flatMap { SocketAddress(literal: $0, port: 0) }
             affinity = Affinity(of: named ?? request.client)
         } else {
@@ -37,11 +39,16 @@ struct SiteFront: ClientFront {
     }
 
     var forwardedClient: String? { base.forwardedClient }
-    var buffersBodies: Bool { base.buffersBodies }
+    var policy: SitePolicy? { own }
 
     func head(of request: Request) throws(Problem) -> RequestFrame {
         var head: RequestFrame = try base.head(of: request)
         cookie?.remove(from: &head.fields)
+        // The application must not get the site's password.
+        if own.passwords != nil { head.fields.remove(.authorization) }
+        if let timeout = own.timeout {
+            head.fields.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
+        }
         return head
     }
 
@@ -51,7 +58,9 @@ struct SiteFront: ClientFront {
     func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
         -> Response
     {
-        var response: Response = base.response(head, from: instance, through: relay)
+        var response: Response = own.applied(
+            to: base.response(head, from: instance, through: relay)
+        )
         guard let cookie, let instance else { return response }
         if case .instance(let wanted) = affinity, wanted.matches(instance) { return response }
         cookie.set(to: instance, isSecure: base.isSecure, in: &response.fields)
@@ -63,6 +72,6 @@ struct SiteFront: ClientFront {
     }
 
     func response(for problem: Problem) -> Response {
-        pages.applied(to: base.response(for: problem), at: host)
+        own.applied(to: pages.applied(to: base.response(for: problem), at: host))
     }
 }

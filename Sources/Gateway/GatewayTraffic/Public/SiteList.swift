@@ -14,6 +14,8 @@ struct SiteList: Sendable {
 
     /// By host or wildcard, and by prefix; a redirected host has no routes.
     private var routes: [String: [String: Route]] = [:]
+    /// By host or wildcard, and by prefix: `SitePolicy.digests` wherever the setting `site` has a rule.
+    private var policies: [String: [String: [String: String]]] = [:]
     /// The names with a certificate; `nil` without TLS, which a balancer in front may have.
     private var certified: Set<String>?
     private(set) var isSticky: Bool = false
@@ -28,6 +30,13 @@ struct SiteList: Sendable {
                 Route(service: site.service.text, stickiness: stickiness)
             isSticky = isSticky || stickiness != nil
         }
+        let served = Set(routes.keys).union(settings.rules.keys.map(\.host))
+        for place in settings.rules.keys {
+            for host in served where place.covers(host: host) {
+                policies[host, default: [:]][place.prefix] =
+                    SitePolicy.of(host, place.prefix, among: settings.rules).digests
+            }
+        }
         if settings.identity != nil || settings.acme != nil {
             // A host whose order fails, or whose file is unusable, has a finding of its own.
             let names: Set<String> = settings.orderedHosts.union(settings.hostsAwaitingCertificate)
@@ -37,7 +46,7 @@ struct SiteList: Sendable {
         if !isEmpty { tag = Self.digest(of: Array(text.utf8)) }
     }
 
-    private static func digest(of text: [UInt8]) -> String {
+    static func digest(of text: [UInt8]) -> String {
         var hash = FNVHash()
         hash.add(text)
         return String(UInt32(truncatingIfNeeded: hash.value), radix: 36)
@@ -53,6 +62,13 @@ struct SiteList: Sendable {
                 let host: String = words[1].part(before: "/")
                 routes[host, default: [:]][String(words[1].dropFirst(host.count))] =
                     Route(service: words[2], stickiness: Stickiness(rawValue: words[3]))
+            case ("policy", 2...):
+                let host: String = words[1].part(before: "/")
+                let pairs = words.dropFirst(2).map {
+                    ($0.part(before: "="), $0.parts(separatedBy: "=").last ?? "")
+                }
+                policies[host, default: [:]][String(words[1].dropFirst(host.count))] =
+                    Dictionary(pairs.filter { SiteRule.keys.contains($0.0) }) { $1 }
             case ("redirect", 2...): routes[words[1]] = [:]
             case ("tls", _): names = Set(words.dropFirst())
             default: continue
@@ -73,6 +89,11 @@ struct SiteList: Sendable {
                 "site \(host)\($0) \($1.service) \($1.stickiness?.rawValue ?? "-")"
             }
         }
+        for (host, policies) in policies {
+            lines += policies.map {
+                (["policy", host + $0] + $1.map { "\($0)=\($1)" }.sorted()).joined(separator: " ")
+            }
+        }
         if let certified { lines.append((["tls"] + certified.sorted()).joined(separator: " ")) }
         return lines.sorted().map { $0 + "\n" }.joined()
     }
@@ -80,12 +101,15 @@ struct SiteList: Sendable {
     /// Where this gateway does less for a visitor than the other one, at the hosts of both.
     func differences(from other: SiteList, of member: String) -> [SiteFacts.Difference] {
         var found: [SiteFacts.Difference] = []
-        let hosts = Set(routes.keys).union(other.routes.keys).union(other.certified ?? [])
+        let hosts = Set(routes.keys).union(other.routes.keys).union(other.certified ?? []).union(
+            policies.keys
+        ).union(other.policies.keys)
         for host in hosts.sorted() {
             guard let own = routes(of: host), let theirs = other.routes(of: host) else { continue }
             if other.hasCertificate(for: host) == true, hasCertificate(for: host) == false {
                 found.append(SiteFacts.Difference(host, member, .certificate))
             }
+            found += policyDifferences(at: host, from: other, of: member)
             // The routes of a wildcard are compared once, under its own name.
             guard routes[host] != nil || other.routes[host] != nil else { continue }
             for path in Set(own.keys).union(theirs.keys).sorted() {
@@ -94,6 +118,23 @@ struct SiteList: Sendable {
             }
         }
         return found
+    }
+
+    private func policyDifferences(at host: String, from other: SiteList, of member: String)
+        -> [SiteFacts.Difference]
+    {
+        guard policies[host] != nil || other.policies[host] != nil else { return [] }
+        let own = policies[host] ?? policies[Publication.wildcard(of: host)] ?? [:]
+        let theirs = other.policies[host] ?? other.policies[Publication.wildcard(of: host)] ?? [:]
+        var reported: Set<String> = []
+        return Set(own.keys).union(theirs.keys).sorted().compactMap { path in
+            let one: [String: String] = Self.route(to: path, among: own) ?? [:]
+            let two: [String: String] = Self.route(to: path, among: theirs) ?? [:]
+            let keys: [String] = SiteRule.keys.filter {
+                one[$0] != two[$0] && reported.insert($0).inserted
+            }
+            return keys.isEmpty ? nil : SiteFacts.Difference(host + path, member, .policy(keys))
+        }
     }
 
     private static func difference(
@@ -109,7 +150,7 @@ struct SiteList: Sendable {
     }
 
     /// The route with the longest prefix of `path`.
-    private static func route(to path: String, among routes: [String: Route]) -> Route? {
+    private static func route<Value>(to path: String, among routes: [String: Value]) -> Value? {
         let prefixes = sequence(first: path) { path in
             path.lastIndex(of: "/").map { String(path[..<$0]) }
         }

@@ -15,14 +15,10 @@ package struct Publication: Equatable, Sendable {
 
     /// Reads `HOST[/PREFIX]`; `nil` unless both have their plain form.
     package init?(_ place: String, service: ServiceName) {
-        let name: String = place.part(before: "/")
-        var path = String(decoding: place.utf8.dropFirst(name.utf8.count), as: UTF8.self)
-        guard path.isEmpty || Self.isPlain(path) else { return nil }
-        if path.hasSuffix("/") { path.removeLast() }
-        host = HostName.canonical(name)
-        prefix = path
+        guard let place = SitePlace(place) else { return nil }
+        host = place.host
+        prefix = place.prefix
         self.service = service
-        guard Self.isHost(host) else { return nil }
     }
 
     /// Reads a host or a wildcard, and returns its canonical form.
@@ -49,59 +45,125 @@ package struct Publication: Equatable, Sendable {
     }
 }
 
-/// Finds the service of a visitor's request by its host and path.
-struct SiteTable: Sendable {
-    enum Match: Equatable {
-        case service(ServiceName)
-        case nothing
-        /// An application could read the path as one outside its prefix.
-        case ambiguous
+/// All that the settings say about the requests below one prefix of a host, resolved once.
+final class SiteRoute: Sendable {
+    let prefix: String
+    fileprivate let loose: LoosePath?
+    /// `nil` if nothing is published there.
+    let key: SiteKey?
+    let policy: SitePolicy
+    let stickiness: Stickiness?
+    /// Whether a `PublicFront` alone serves its requests.
+    let isPlain: Bool
+
+    fileprivate init(
+        _ host: String,
+        _ prefix: String,
+        among places: [Publication],
+        _ settings: PublicSettings
+    ) {
+        self.prefix = prefix
+        loose = LoosePath(prefix)
+        let longest: Publication? = places.filter {
+            $0.prefix.isEmpty || ProxyPath.isBelow(prefix, $0.prefix)
+        }
+        .max { $0.prefix.utf8.count < $1.prefix.utf8.count }
+        key = longest.map { place in
+            let isOnly: Bool = places.count { $0.service == place.service } == 1
+            return SiteKey(place.host + (isOnly ? place.prefix : ""), place.service)
+        }
+        policy = SitePolicy.of(host, prefix, among: settings.rules)
+        stickiness = longest.flatMap { settings.stickiness[$0.service] }
+        isPlain =
+            stickiness == nil && policy === SitePolicy.standard && settings.pages.byHost.isEmpty
     }
+}
 
-    /// All that is published at one host.
-    struct Site: Sendable {
-        /// The longest prefix comes first.
-        private let entries: [(prefix: String, loose: LoosePath?, service: ServiceName)]
-        /// What the requests count for, one for each service.
-        let keys: [SiteKey]
+/// Finds the route of a visitor's request by its host and path.
+struct SiteTable: Sendable {
+    /// All routes of one host.
+    final class Site: Sendable {
+        /// The longest prefix comes first, and the last one is empty.
+        let routes: [SiteRoute]
+        let isRedirected: Bool
+        /// Whether plain HTTP is redirected; `nil` for a wildcard, whose hosts differ in that.
+        let requiresTLS: Bool?
+        /// Whether a prefix has other guards than the whole host.
+        private let hasGuardedPrefix: Bool
 
-        fileprivate init(_ publications: [Publication]) {
-            keys = Dictionary(grouping: publications, by: \.service).map { service, places in
-                SiteKey(places[0].host + (places.count == 1 ? places[0].prefix : ""), service)
-            }
-            entries = publications.sorted { $0.prefix.utf8.count > $1.prefix.utf8.count }
-                .map { ($0.prefix, LoosePath($0.prefix), $0.service) }
+        fileprivate init(
+            _ host: String,
+            _ places: [Publication],
+            isRedirected: Bool,
+            _ settings: PublicSettings
+        ) {
+            let ruled: [String] = settings.rules.keys.filter { $0.covers(host: host) }.map(\.prefix)
+            let routes: [SiteRoute] = Set(places.map(\.prefix) + ruled + [""])
+                .sorted { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
+                .map { SiteRoute(host, $0, among: places, settings) }
+            self.routes = routes
+            self.isRedirected = isRedirected
+            requiresTLS = host.hasPrefix("*") ? nil : settings.requiresTLS(host)
+            hasGuardedPrefix = routes.contains { !$0.policy.hasSameGuards(as: routes[0].policy) }
         }
 
-        var isRedirected: Bool { entries.isEmpty }
+        var whole: SiteRoute { routes[routes.count - 1] }
 
-        /// Finds the service of a path.
+        /// Finds the route of a path; `nil` if an application could read it as another route's.
         ///
         /// The path goes to the application as it is. So it must have the same prefix for a server
         /// that takes it literally, and for one that decodes and tidies all it can.
-        func match(_ path: String) -> Match {
-            guard let index = entries.firstIndex(where: { ProxyPath.isBelow(path, $0.prefix) })
-            else { return .nothing }
-            if !entries[0].prefix.isEmpty, LoosePath.mayDiffer(from: path) {
-                guard let loose = LoosePath(path),
-                    entries.firstIndex(where: { $0.loose.map(loose.isBelow) == true }) == index
-                else { return .ambiguous }
+        func route(to path: String) -> SiteRoute? {
+            guard routes.count > 1 else { return routes[0] }
+            let route: SiteRoute = routes.first { ProxyPath.isBelow(path, $0.prefix) } ?? whole
+            guard route.key != nil, hasGuardedPrefix || LoosePath.mayDiffer(from: path) else {
+                return route
             }
-            return .service(entries[index].service)
+            guard let loose = LoosePath(path),
+                routes.first(where: { $0.loose.map(loose.isBelow) == true }) === route
+            else { return nil }
+            // Express and ASP.NET ignore the case of a path.
+            let lower: LoosePath = loose.lowercased
+            let other = routes.first { $0.loose.map { lower.isBelow($0.lowercased) } == true }?
+                .policy
+            return other?.isGuarded == true && other?.hasSameGuards(as: route.policy) == false
+                ? nil : route
         }
     }
 
     private let sites: [String: Site]
 
-    /// A redirected host has an empty site, which hides the site of a wildcard.
-    init(_ publications: [Publication], redirected: [String] = []) {
-        sites = Dictionary(grouping: publications, by: \.host).mapValues { Site($0) }
-            .merging(redirected.map { ($0, Site([])) }) { published, _ in published }
+    /// A redirected host has a site without services, which hides the site of a wildcard.
+    init(_ settings: PublicSettings) {
+        let places: [String: [Publication]] = Dictionary(
+            grouping: settings.publications,
+            by: \.host
+        )
+        var sites: [String: Site] = [:]
+        for host in Set(places.keys).union(settings.redirects.keys).union(
+            settings.rules.keys.map(\.host)
+        ) {
+            let names: [String] = [host, Publication.wildcard(of: host)]
+            guard
+                let served = names.first(where: {
+                    places[$0] != nil || settings.redirects[$0] != nil
+                })
+            else { continue }
+            sites[host] = Site(
+                host,
+                places[served] ?? [],
+                isRedirected: places[served] == nil,
+                settings
+            )
+        }
+        self.sites = sites
     }
 
     /// The keys of all sites, each with its published host.
     var keys: [(host: String, key: SiteKey)] {
-        sites.flatMap { host, site in site.keys.map { (host, $0) } }
+        sites.values.flatMap { $0.routes.compactMap(\.key) }.map {
+            ($0.place.part(before: "/"), $0)
+        }
     }
 
     /// The site of a `Host`, with the host's name in its canonical form.
@@ -157,6 +219,12 @@ struct LoosePath: Sendable {
             guard visible != [Self.dot, Self.dot] else { return nil }
             if !visible.isEmpty, visible != [Self.dot] { segments.append(name) }
         }
+    }
+
+    var lowercased: LoosePath {
+        var lower: LoosePath = self
+        lower.segments = segments.map { $0.map { 0x41...0x5A ~= $0 ? $0 | 0x20 : $0 }[...] }
+        return lower
     }
 
     func isBelow(_ prefix: LoosePath) -> Bool { segments.starts(with: prefix.segments) }

@@ -31,7 +31,7 @@ struct StickyCookie: Sendable {
 
     /// The instance that a request's cookie names; `nil` if that is missing or malformed.
     func instance(in fields: HeaderFields) -> InstanceDigest? {
-        fields.values(of: "Cookie").lazy.flatMap { $0.parts(separatedBy: ";") }
+        fields.values(of: .cookie).lazy.flatMap { $0.parts(separatedBy: ";") }
             .first(where: isOwn)
             .flatMap { InstanceDigest($0.withoutOuterSpace.dropFirst(prefix.count), in: service) }
     }
@@ -44,7 +44,7 @@ struct StickyCookie: Sendable {
             hasOthers = hasOthers || !kept.isEmpty
             return kept.joined(separator: ";").withoutOuterSpace
         }
-        if !hasOthers { fields.remove("Cookie") }
+        if !hasOthers { fields.remove(.cookie) }
     }
 
     private func isOwn(_ pair: String) -> Bool {
@@ -58,13 +58,13 @@ struct StickyCookie: Sendable {
     func set(to instance: InstanceKey, isSecure: Bool, in fields: inout HeaderFields) {
         let value: String = InstanceDigest(of: instance, in: service).text
         let scope: String = isSecure ? "SameSite=None; Secure" : "SameSite=Lax"
-        fields.append("Set-Cookie", "\(prefix)\(value); Path=/; HttpOnly; \(scope)")
+        fields.append(.setCookie, "\(prefix)\(value); Path=/; HttpOnly; \(scope)")
         Self.makePrivate(&fields)
     }
 
     /// Keeps a shared cache from giving one cookie to all visitors (RFC 9111 §7.3).
     private static func makePrivate(_ fields: inout HeaderFields) {
-        let kept: [String] = fields.values(of: "Cache-Control")
+        let kept: [String] = fields.values(of: .cacheControl)
             .flatMap { $0.parts(separatedBy: ",") }.map(\.withoutOuterSpace)
             .filter {
                 let directive: String = $0.lowercased()

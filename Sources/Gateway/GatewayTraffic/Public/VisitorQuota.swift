@@ -4,12 +4,35 @@ import HTTPServer
 import Reactor
 import Synchronization
 
-/// Limits the connections of all public listeners together.
+/// Limits the connections of all public listeners together, and likewise their streams of HTTP/2.
 final class VisitorQuota: ConnectionQuota {
+    private struct Counts: Sendable {
+        private(set) var all: Int = 0
+        private(set) var byNetwork: [SocketAddress: Int] = [:]
+
+        mutating func add(_ count: Int, to network: SocketAddress?) {
+            all += count
+            guard let network else { return }
+            let next: Int = byNetwork[network, default: 0] + count
+            byNetwork[network] = next > 0 ? next : nil
+        }
+    }
+
     private struct State: Sendable {
         var settings = PublicSettings()
-        var open: Int = 0
-        var byNetwork: [SocketAddress: Int] = [:]
+        var connections = Counts()
+        var streams = Counts()
+
+        func refusal(of peer: SocketAddress, among counts: Counts) -> ServerProblem? {
+            let each: Int = settings.connectionsPerAddress
+            if let network = VisitorQuota.network(of: peer), each > 0,
+                counts.byNetwork[network, default: 0] >= each, !settings.proxies.contains(peer),
+                !settings.balancers.contains(peer)
+            {
+                return .tooManyConnections(limit: each)
+            }
+            return counts.all < settings.connections ? nil : .overloaded
+        }
     }
 
     private let descriptors: DescriptorBudget
@@ -20,40 +43,43 @@ final class VisitorQuota: ConnectionQuota {
     func adopt(_ settings: PublicSettings) { state.withLock { $0.settings = settings } }
 
     func refusal(of peer: SocketAddress) -> ServerProblem? {
-        let network: SocketAddress? = Self.network(of: peer)
-        return state.withLock { state in
-            let each: Int = state.settings.connectionsPerAddress
-            if let network, each > 0, state.byNetwork[network, default: 0] >= each,
-                !state.settings.proxies.contains(peer), !state.settings.balancers.contains(peer)
-            {
-                return .tooManyConnections(limit: each)
+        state.withLock { state in
+            if let refusal = state.refusal(of: peer, among: state.connections) { return refusal }
+            guard state.connections.all < descriptors.forVisitors, descriptors.take() else {
+                return .overloaded
             }
-            guard state.open < min(state.settings.connections, descriptors.forVisitors),
-                descriptors.take()
-            else { return .overloaded }
-            state.open += 1
-            if let network { state.byNetwork[network, default: 0] += 1 }
+            state.connections.add(1, to: Self.network(of: peer))
             return nil
         }
     }
 
     func release(_ peer: SocketAddress) {
         descriptors.release()
+        state.withLock { $0.connections.add(-1, to: Self.network(of: peer)) }
+    }
+
+    func refusal(ofStreamOf peer: SocketAddress) -> ServerProblem? {
         state.withLock { state in
-            state.open -= 1
-            guard let network = Self.network(of: peer), let count = state.byNetwork[network] else {
-                return
-            }
-            state.byNetwork[network] = count > 1 ? count - 1 : nil
+            if let refusal = state.refusal(of: peer, among: state.streams) { return refusal }
+            state.streams.add(1, to: Self.network(of: peer))
+            return nil
         }
     }
 
-    /// An IPv4 address, or the /64 that one household has in IPv6.
-    ///
+    func release(streamOf peer: SocketAddress) {
+        state.withLock { $0.streams.add(-1, to: Self.network(of: peer)) }
+    }
+
     /// `nil` for a private address, which may be that of a balancer with all visitors behind it.
     private static func network(of peer: SocketAddress) -> SocketAddress? {
-        guard !peer.isPrivate else { return nil }
-        return switch peer.unmapped {
+        peer.isPrivate ? nil : peer.household
+    }
+}
+
+extension SocketAddress {
+    /// An IPv4 address, or the /64 that one household has in IPv6; `nil` on a unix socket.
+    var household: SocketAddress? {
+        switch unmapped {
         case .ipv4(let address, _): .ipv4(address: address, port: 0)
         case .ipv6(let high, _, _, _): .ipv6(high: high, low: 0, port: 0, scope: 0)
         case .unix: nil

@@ -13,7 +13,7 @@ import TextForms
 /// A line has only printable ASCII, so a visitor's text cannot control a terminal.
 struct AccessLineFormat: Sendable {
     /// Bytes of a line without its texts, and of each text; together less than a pipe's 4,096.
-    private static let frameBytes: Int = 448
+    private static let frameBytes: Int = 496
     private static let textBytes: Int = 256
     private static let nameBytes: Int = 128
     private static let reasonBytes: Int = 384
@@ -44,7 +44,8 @@ struct AccessLineFormat: Sendable {
             let client: String = record.forwardedClient ?? host(request.client)
             put(#","client":""#, client, &line, limit: nameBytes)
             put(#","scheme":""#, request.scheme, &line, limit: nameBytes)
-            put(#","host":""#, request.fields["Host"], &line)
+            if request.isHTTP2 { line.put(#","protocol":"HTTP/2""#) }
+            put(#","host":""#, request.fields[.host], &line)
             put(#","method":""#, request.method.name, &line)
             put(#","path":""#, request.rawPath, &line, limit: pathBytes)
             put(#","requestId":""#, request.id, &line)
@@ -57,6 +58,7 @@ struct AccessLineFormat: Sendable {
         put(#","instance":""#, record.instance?.id?.text, &line, limit: nameBytes)
         put(#","status":"#, number: record.status, &line)
         put(#","error":""#, record.error, &line)
+        put(#","clientEnd":""#, record.departure?.rawValue, &line)
         put(#","reason":""#, record.reason?.sentence, &line, limit: reasonBytes)
         put(#","repeatedAfter":""#, record.repeatedAfter, &line, limit: reasonBytes)
         put(#","attempts":"#, number: record.attempts, &line)

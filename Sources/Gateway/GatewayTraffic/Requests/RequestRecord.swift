@@ -17,9 +17,10 @@ struct RequestRecord: Sendable {
 
     /// The error of a client that has not waited for the end of the response.
     static let clientLeft: String = "client-left"
+    static let bodyTooLarge: String = "body-too-large"
     /// The errors that say nothing about the service.
     private static let clientErrors: Set<String> = [
-        clientLeft, "head-too-large", "invalid-request", "forward-removed",
+        clientLeft, bodyTooLarge, "head-too-large", "invalid-request", "forward-removed",
     ]
 
     let subject: Subject
@@ -36,6 +37,8 @@ struct RequestRecord: Sendable {
     var status: Int?
     /// The code of the error if the application's response is missing or incomplete.
     var error: String?
+    /// How the client has gone, if `error` is `clientLeft` or the protocol was another.
+    var departure: Departure?
     /// Explains `error`, or how the last attempt has failed.
     var reason: FailureReason?
     /// The reasons of the attempts before the last one.
@@ -52,6 +55,11 @@ struct RequestRecord: Sendable {
     var isCounted: Bool = false
 
     init(_ subject: Subject) { self.subject = subject }
+
+    mutating func leave(_ departure: Departure?) {
+        error = Self.clientLeft
+        self.departure = departure
+    }
 
     mutating func fail(with problem: Problem) {
         error = problem.body.code
@@ -101,6 +109,6 @@ extension ResponseFrame {
 
 extension HeaderFields {
     var declaresEventStream: Bool {
-        self["Content-Type"]?.lowercased().hasPrefix("text/event-stream") == true
+        self[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }

@@ -17,7 +17,7 @@ final class Failover {
     /// `nil` once the request has ended.
     private(set) var attempt: ServiceTraffic.Attempt?
     /// The body so far; `nil` if it is no longer buffered.
-    private(set) var body: KeptBody? = KeptBody()
+    private(set) var body: KeptBody?
     /// The error of an attempt that may have been carried out.
     ///
     /// The client gets it in place of a later error, which could say that nothing was done.
@@ -27,8 +27,10 @@ final class Failover {
         _ first: ServiceTraffic.Attempt,
         of traffic: ServiceTraffic,
         key: Affinity?,
-        for request: RequestFrame
+        for request: RequestFrame,
+        holding heldBytes: Int
     ) {
+        body = KeptBody(held: heldBytes)
         attempt = first
         self.traffic = traffic
         self.key = key
@@ -38,6 +40,15 @@ final class Failover {
             default: request.method.isIdempotent ? .safe : .other
             }
         history = AttemptHistory(method, target: request.target)
+    }
+
+    /// The instance that the client should come back to; `nil` if its own is only passed over now.
+    var home: InstanceKey? {
+        guard let attempt, case .instance(let wanted) = key, !wanted.matches(attempt.instance)
+        else {
+            return attempt?.instance
+        }
+        return traffic.has(wanted, in: attempt.service) ? nil : attempt.instance
     }
 
     func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
@@ -93,15 +104,22 @@ struct KeptBody: Sendable {
     /// `nil` until the body has ended.
     var trailers: HeaderFields?
     private var share: Share?
+    /// The first bytes, which a `HeldUpload` has counted against its own limits.
+    private let held: Int
+
+    init(held: Int) { self.held = held }
 
     /// Returns false if the body has become too large to keep.
     mutating func add(_ bytes: [UInt8]) -> Bool {
-        guard content.count + bytes.count <= Self.limit else { return false }
-        let share = share ?? Share()
-        self.share = share
-        share.bytes.add(bytes.count, ordering: .relaxed)
-        guard Self.total.add(bytes.count, ordering: .relaxed).newValue <= Self.totalLimit else {
-            return false
+        let beyond: Int = content.count + bytes.count - held
+        guard beyond <= Self.limit else { return false }
+        if case let count = min(beyond, bytes.count), count > 0 {
+            let share = share ?? Share()
+            self.share = share
+            share.bytes.add(count, ordering: .relaxed)
+            guard Self.total.add(count, ordering: .relaxed).newValue <= Self.totalLimit else {
+                return false
+            }
         }
         if content.isEmpty { content = bytes } else { content += bytes }
         return true

@@ -118,6 +118,11 @@ package final class ServiceTraffic: Sendable {
         }
     }
 
+    /// Whether the instance may get requests, though it may be ejected.
+    func has(_ instance: InstanceDigest, in service: ServiceName) -> Bool {
+        access.roster.servicesSoFar[service]?.candidates.contains(instance) == true
+    }
+
     private static func newLoad(at now: Instant) -> Load {
         Load(balancer: Balancer(seed: .random(in: 0 ... .max)), budget: RetryBudget(at: now))
     }

@@ -21,7 +21,17 @@ struct Download {
     /// Visitors who never read must not keep the disk busy for those who do.
     private static let maximumDiskLag: Duration = .milliseconds(100)
 
+    /// How long a response without a length is stored; one that takes longer may be endless.
+    private static let openEndTime: Duration = .seconds(30)
+    /// The beginnings of the types that are live if they have no length.
+    ///
+    /// Their source drops what a slow viewer misses, while a spool would let the viewer fall behind.
+    private static let liveTypes: [String] = [
+        "multipart/x-mixed-replace", "video/", "audio/", "application/ogg",
+    ]
+
     private var pace: Pace = .direct
+    private var storesUntil: ContinuousClock.Instant?
     /// Bytes that the client has got from the transport and has not taken.
     private var unsent: Int = 0
 
@@ -32,6 +42,11 @@ struct Download {
         guard head.length ?? .max > TransportLimits.shortBytes,
             head.fields["X-Accel-Buffering"] != "no"
         else { return }
+        if head.length == nil {
+            let type: String = head.fields[.contentType]?.lowercased() ?? ""
+            guard !Self.liveTypes.contains(where: type.hasPrefix) else { return }
+            storesUntil = .now + Self.openEndTime
+        }
         pace = .watched
     }
 
@@ -86,7 +101,12 @@ struct Download {
             pace = .watched
             return 0
         }
-        let spool = Spool(on: disk, maximumLag: Self.maximumDiskLag, listener: listener)
+        let spool = Spool(
+            on: disk,
+            maximumLag: Self.maximumDiskLag,
+            storesUntil: storesUntil,
+            listener: listener
+        )
         pace = .spooled(spool)
         spool.want(2 * SpoolDisk.blockBytes - unsent)
         return exchange(&unsent, with: 0)

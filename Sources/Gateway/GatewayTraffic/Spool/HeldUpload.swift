@@ -7,10 +7,16 @@ import Synchronization
 
 /// Collects the body of a request before an instance hears of it: in memory, and then in a `Spool`.
 ///
-/// If room runs short, the request begins at once, and the rest of its body is streamed.
+/// If room runs short, the request begins at once, and the rest of its body is streamed. If the
+/// visitor leaves, the application gets what has come, as an upload that breaks off.
 final class HeldUpload: StreamedListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
+        /// Those of tus, of the IETF's resumable uploads, and of Google's and Docker's.
+        private static let ofResumableUploads: [String] = [
+            "Upload-Offset", "Upload-Complete", "Content-Range",
+        ]
+
         fileprivate let disk: SpoolDisk
         fileprivate let free: Atomic<Int>
         fileprivate let collecting = Atomic<Int>(0)
@@ -22,9 +28,13 @@ final class HeldUpload: StreamedListener {
 
         var isCollecting: Bool { collecting.load(ordering: .relaxed) > 0 }
 
-        /// Whether the request has a body that may fit.
+        /// Whether the request has a body that may fit, and that its application can wait for.
         func collects(_ request: RequestFrame) -> Bool {
-            switch request.length {
+            // After a break, the client of a resumable upload asks the application where to go on.
+            guard request.length != .none,
+                !Self.ofResumableUploads.contains(where: request.fields.contains)
+            else { return false }
+            return switch request.length {
             case .none: false
             case .known(let count): (1...max(memoryLimit, disk.share)).contains(count)
             case .chunked: !request.isUpgrade && disk.share > 0
@@ -36,8 +46,9 @@ final class HeldUpload: StreamedListener {
         /// `length` is that of the whole body, if it can stand for the chunks; `wanted` bytes come
         /// without being asked for.
         case collected(length: Int?, wanted: Int)
-        /// The client has left or stalled; `after` counts the bytes that it has sent.
-        case abandoned(after: Int)
+        /// No application gets the request; `after` counts the bytes that the client has sent.
+        case abandoned(after: Int, Departure?)
+        case tooLarge(after: Int)
     }
 
     /// Bytes of the largest body that stays in memory.
@@ -46,6 +57,7 @@ final class HeldUpload: StreamedListener {
     private static let step: Int = 64 << 10
 
     private let head: HeaderFields
+    private let policy: SitePolicy
     private let budget: Budget
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
@@ -56,14 +68,20 @@ final class HeldUpload: StreamedListener {
     private var charged: Int = 0
     private var whenOver: ((Outcome) -> (any StreamedListener)?)?
     private var next: (any StreamedListener)?
+    private var isComplete: Bool = false
+    /// Whether the spool has content that `next` has not got.
+    private var isSpooling: Bool = false
+    fileprivate private(set) var departure: Departure?
 
     /// `whenOver` runs once, and returns the listener for the client's further events.
     init(
         after head: HeaderFields,
+        _ policy: SitePolicy = .standard,
         within budget: Budget,
         whenOver: @escaping (Outcome) -> (any StreamedListener)?
     ) {
         self.head = head
+        self.policy = policy
         self.budget = budget
         self.whenOver = whenOver
     }
@@ -78,6 +96,8 @@ final class HeldUpload: StreamedListener {
 
     var directSocket: Int32? { spool == nil ? next?.directSocket : nil }
 
+    var outlivesClient: Bool { true }
+
     func passed(_ count: Int) { next?.passed(count) }
 
     func begin(with client: any StreamedClient) {
@@ -90,21 +110,52 @@ final class HeldUpload: StreamedListener {
         switch event {
         case .content(let bytes):
             received += bytes.count
+            if received > policy.maxBody, whenOver != nil {
+                client?.perform(.respond(policy.applied(to: .bare(.contentTooLarge))))
+                return giveUp(.tooLarge(after: received))
+            }
             if let spool { return spool.add(bytes[...]) }
             if whenOver != nil { return keep(bytes) }
         case .end(let trailers):
+            isComplete = true
             let hasLength: Bool =
                 RequestFilter.trailers(trailers, after: head).isEmpty && received > 0
             handOver(length: hasLength ? received : nil)
             if let spool { return spool.close(trailers: trailers) }
-        case .left, .overdue:
-            guard let whenOver = whenOver.take() else { break }
-            if event == .overdue { client?.perform(.respond(.bare(.requestTimeout))) }
-            budget.collecting.subtract(1, ordering: .relaxed)
-            _ = whenOver(.abandoned(after: received))
-        case .taken: break
+        case .overdue where whenOver != nil:
+            client?.perform(.respond(policy.applied(to: .bare(.requestTimeout))))
+            return leave(.stalled)
+        case .left: return leave(client?.departure)
+        case .overdue, .taken: break
         }
         next?.receive(event)
+    }
+
+    private func leave(_ departure: Departure?) {
+        self.departure = departure
+        guard departure?.sparesRequest == true, received > 0 else {
+            giveUp(.abandoned(after: received, departure))
+            return next?.receive(.left) ?? ()
+        }
+        handOver(length: nil)
+        guard isSpooling else { return next?.receive(.left) ?? () }
+        if !isComplete { spool?.close(trailers: HeaderFields()) }
+    }
+
+    /// Ends the reference to the client, which may refer to this object.
+    fileprivate func letGo() {
+        guard let client = client.take() else { return }
+        if let address { client.loop.dismiss(address) }
+    }
+
+    private func giveUp(_ outcome: Outcome) {
+        guard let whenOver = whenOver.take() else { return }
+        budget.collecting.subtract(1, ordering: .relaxed)
+        content = []
+        spool = nil
+        isSpooling = false
+        _ = whenOver(outcome)
+        letGo()
     }
 
     // MARK: Collecting
@@ -123,6 +174,7 @@ final class HeldUpload: StreamedListener {
         spool = Spool(on: budget.disk) { event in
             address.post { ($0 as? WeakUpload)?.upload?.receive(spooled: event) }
         }
+        isSpooling = true
         spool?.add(exchange(&content, with: [])[...])
         // The disk takes one piece while the next ones arrive.
         if !isShort { client.perform(.want(TransportLimits.window)) }
@@ -138,8 +190,14 @@ final class HeldUpload: StreamedListener {
             client?.perform(.want(count - freed))
         case .full: handOver(length: nil)
         case .content(let bytes): next?.receive(.content(bytes))
-        case .end(let trailers): next?.receive(.end(trailers: trailers))
-        case .failed: client?.perform(.fail)
+        case .end(let trailers):
+            isSpooling = false
+            if isComplete { next?.receive(.end(trailers: trailers)) }
+            if departure != nil { next?.receive(.left) }
+        case .failed:
+            isSpooling = false
+            client?.perform(.fail)
+            if departure != nil { next?.receive(.left) }
         }
     }
 
@@ -149,7 +207,7 @@ final class HeldUpload: StreamedListener {
         next = whenOver(
             .collected(length: length, wanted: spool == nil ? content.count + Self.step : 0)
         )
-        next?.begin(with: spool.map { SpooledClient(client, $0) } ?? client)
+        next?.begin(with: UploadClient(client, of: self, spool))
         if !content.isEmpty { next?.receive(.content(content)) }
         budget.collecting.subtract(1, ordering: .relaxed)
     }
@@ -161,26 +219,36 @@ private final class WeakUpload {
     init(_ upload: HeldUpload) { self.upload = upload }
 }
 
-/// A client whose body comes from a spool.
-private final class SpooledClient: StreamedClient {
+/// A client whose body comes from a `HeldUpload`, which it keeps after the visitor has gone.
+private final class UploadClient: StreamedClient {
     private let client: any StreamedClient
-    private let spool: Spool
+    private let upload: HeldUpload
+    private let spool: Spool?
 
-    init(_ client: any StreamedClient, _ spool: Spool) {
+    init(_ client: any StreamedClient, of upload: HeldUpload, _ spool: Spool?) {
         self.client = client
+        self.upload = upload
         self.spool = spool
     }
 
+    deinit { upload.letGo() }
+
     var loop: EventLoop { client.loop }
+    var departure: Departure? { upload.departure }
     var takesDirectContent: Bool { client.takesDirectContent }
     var directSocket: Int32? { client.directSocket }
 
     func flush() { client.flush() }
 
     func perform(_ action: StreamedExchange.Action) {
-        guard case .want(let count) = action else { return client.perform(action) }
+        guard let spool, case .want(let count) = action else { return client.perform(action) }
         spool.want(count)
         // Tells the connection that its request still makes progress.
         client.perform(.want(0))
     }
+}
+
+extension Departure {
+    /// Whether the application is to get what the visitor has sent.
+    var sparesRequest: Bool { ![.malformed, .excluded, .stopped].contains(self) }
 }

@@ -36,6 +36,7 @@ final class Spool: Sendable {
 
     private let disk: SpoolDisk
     private let maximumLag: Duration?
+    private let storesUntil: ContinuousClock.Instant?
     private var isDownload: Bool { maximumLag != nil }
     private let listener: @Sendable (Event) -> Void
     private let state = Mutex(State())
@@ -43,13 +44,16 @@ final class Spool: Sendable {
     /// `listener` runs on the disk's thread, never within a call of this object.
     ///
     /// A download has `maximumLag`: while the disk is further behind, the spool stores nothing.
+    /// After `storesUntil` it stores nothing either, so that its reader catches up.
     init(
         on disk: SpoolDisk,
         maximumLag: Duration? = nil,
+        storesUntil: ContinuousClock.Instant? = nil,
         listener: @escaping @Sendable (Event) -> Void
     ) {
         self.disk = disk
         self.maximumLag = maximumLag
+        self.storesUntil = storesUntil
         self.listener = listener
     }
 
@@ -71,7 +75,9 @@ final class Spool: Sendable {
     func want(_ count: Int) { change { $0.wanted += count } }
 
     private func change(_ body: @escaping @Sendable (inout State) -> Void) {
-        let deadline: ContinuousClock.Instant? = maximumLag.map { .now + $0 }
+        let deadline: ContinuousClock.Instant? = maximumLag.map {
+            min(.now + $0, storesUntil ?? .now + $0)
+        }
         disk.perform { [self] in
             let share: Int = deadline.map { $0 <= .now } == true ? 0 : disk.share
             let (events, growth): ([Event], Int) = state.withLock { state in

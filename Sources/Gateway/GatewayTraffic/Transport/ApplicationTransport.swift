@@ -100,6 +100,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     // MARK: RequestTransport
 
     var held: Int { (upstream?.untaken ?? 0) + backlog.content.count }
+    var hasDelivered: Bool { upstream.map { $0.isFlushed && backlog.content.isEmpty } ?? true }
     var requestSocket: Int32? { backlog.content.isEmpty ? upstream?.directSocket : nil }
 
     func write(_ content: [UInt8]) {
@@ -157,6 +158,12 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         // The close of an application that is being stopped proves no complete body.
         case .end where endsWithClose && open?.application.isStopping == true: fail(.closed)
         case .end(let trailers):
+            if case .withheld(let withheld) = response,
+                withheld.head.length == withheld.content.count,
+                withheld.awaited > 0
+            {
+                return end(with: .whole(withheld.head, content: withheld.content))
+            }
             passWithheld()
             end(with: .end(trailers: trailers))
         case .failed(let error):
@@ -180,7 +187,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         var awaited: Int = 0
         switch length {
         case _ where status == .switchingProtocols:
-            if let accepted = fields["Upgrade"] { proxied.fields.append("Upgrade", accepted) }
+            if let accepted = fields[.upgrade] { proxied.fields.append(.upgrade, accepted) }
         case .bytes(let count):
             proxied.length = count
             if count <= TransportLimits.shortBytes { awaited = count }
@@ -201,7 +208,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
 
     /// Returns the length that a GET request would get, as the response to HEAD says it.
     private static func length(in fields: HeaderFields) -> Int? {
-        fields["Content-Length"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
+        fields[.contentLength].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
     }
 
     private func receive(_ content: [UInt8]) {

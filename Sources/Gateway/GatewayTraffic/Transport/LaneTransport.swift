@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import HTTP1
 import Memberlist
@@ -13,7 +14,11 @@ import ServiceRouting
 /// The call's events come on the member's traffic thread. If that is this loop, as always with one
 /// such thread, the request never changes threads.
 final class LaneTransport: RequestTransport {
+    /// How long a lane may take to send what it was given; a cancelled call is not sent.
+    private static let sendTime: Duration = .milliseconds(250)
+
     private let loop: EventLoop
+    private var lastWrite: Instant
     /// `nil` after the last event.
     private var listener: (any TransportListener)?
     private var call: (handle: CallHandle, address: LoopAddress)?
@@ -38,6 +43,7 @@ final class LaneTransport: RequestTransport {
             throw .headTooLarge
         }
         self.loop = loop
+        lastWrite = loop.now
         self.listener = listener
         awaitsUpgrade = head.isUpgrade
         reader = ProxyFrameReader(
@@ -71,6 +77,7 @@ final class LaneTransport: RequestTransport {
     // MARK: RequestTransport
 
     var held: Int { sender.held }
+    var hasDelivered: Bool { sender.held == 0 && loop.now - lastWrite >= Self.sendTime }
     var requestSocket: Int32? { nil }
 
     func write(_ content: [UInt8]) {
@@ -149,6 +156,7 @@ final class LaneTransport: RequestTransport {
     private func send() {
         while let call, let (bytes, isLast) = sender.next() {
             if isLast { isSending = false }
+            lastWrite = loop.now
             call.handle.perform(.write(bytes, isLast: isLast))
         }
     }

@@ -34,6 +34,8 @@ final class ProxyEgress: TransportListener {
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     /// Bytes of the response's content for which the application has got no new credit.
     private var unconsumed: Int = 0
+    /// How long the request may still take to the application once its call has ended.
+    private var lingerTime: Duration = .zero
 
     private init(
         _ call: IncomingCall,
@@ -78,7 +80,10 @@ final class ProxyEgress: TransportListener {
         case .taken(let count):
             sender.taken(count)
             flush()
-        case .stopped, .ended: close()
+        case .stopped, .ended:
+            guard case .awaited = reply, let transport else { return close() }
+            reply = .over
+            loop.wait(until: { transport.hasDelivered }, atMost: lingerTime, then: close)
         case .reply: break
         }
     }
@@ -107,6 +112,10 @@ final class ProxyEgress: TransportListener {
     }
 
     private func begin(_ head: RequestFrame) {
+        // Only a visitor's request has a host. A safe one may have gone on to another instance.
+        if head.fields.contains(.host), !head.method.isIdempotent || head.length != .none {
+            lingerTime = TransportLimits.lingerTime(of: head.method)
+        }
         do throws(ProxyRefusal) {
             transport = try ApplicationTransport(
                 head,
@@ -136,7 +145,12 @@ final class ProxyEgress: TransportListener {
     var responseSocket: Int32? { nil }
 
     func receive(_ event: TransportEvent) {
+        guard !isOver else { return }
         switch event {
+        case .whole(let head, let content):
+            begin(head)
+            sender.add(content)
+            sender.close(with: ProxyFrameWriter.end())
         case .room:
             flow.sent(flow.unsent - (transport?.held ?? 0))
             giveCredit()

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTP1
 import Memberlist
 import Messaging
+import Reactor
 import ServiceRouting
 
 /// Carries one attempt of a request to an application, and its response back.
@@ -14,6 +16,8 @@ import ServiceRouting
 protocol RequestTransport: AnyObject {
     /// Bytes of the request's body that were written and have not left this node.
     var held: Int { get }
+    /// Whether all that was written reaches the application even if the attempt is cancelled now.
+    var hasDelivered: Bool { get }
     func write(_ content: [UInt8])
     func finish(trailers: HeaderFields)
     /// Notes that this many bytes of the response's content have left, so that more may come.
@@ -46,9 +50,36 @@ enum TransportLimits {
     static let callBytes: Int = 64 * 1024 - 512
     /// Responses up to this size go on in one piece, or fail as a whole.
     static let shortBytes: Int = 60 * 1024
+
+    /// How long a request may take to its application after its visitor has left.
+    ///
+    /// A safe request must not wait in a queue for long: nobody wants its response.
+    static func lingerTime(of method: HTTPMethod) -> Duration {
+        [.get, .head, .options].contains(method) ? .seconds(1) : .seconds(60)
+    }
 }
 
-/// The events of an attempt; the last one is `end` or `failed`.
+extension EventLoop {
+    /// Calls `finish` once `isDone` holds, or after `limit`; the pauses between two looks double.
+    func wait(
+        until isDone: @escaping () -> Bool,
+        atMost limit: Duration,
+        pause: Duration = .milliseconds(5),
+        then finish: @escaping () -> Void
+    ) {
+        guard limit > .zero, !isDone() else { return finish() }
+        schedule(at: now + pause) { [weak self] in
+            self?.wait(
+                until: isDone,
+                atMost: limit - pause,
+                pause: min(pause * 2, .seconds(1)),
+                then: finish
+            )
+        }
+    }
+}
+
+/// The events of an attempt; the last one is `end`, `whole` or `failed`.
 enum TransportEvent {
     /// The request is admitted, so a client that waits for 100 Continue may send its body.
     case proceed
@@ -61,6 +92,8 @@ enum TransportEvent {
     /// This much content has gone to `TransportListener.responseSocket`.
     case passed(Int)
     case end(trailers: HeaderFields)
+    /// A short response with all its content, in place of `response`, `content` and `end`.
+    case whole(ResponseFrame, content: [UInt8])
     case failed(TransportFailure)
 }
 

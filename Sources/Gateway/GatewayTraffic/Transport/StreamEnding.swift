@@ -19,7 +19,7 @@ enum StreamEnding: Equatable, Sendable {
         case other
 
         init(of request: RequestFrame) {
-            let wantsEvents: Bool = request.fields["Accept"]?.lowercased() == "text/event-stream"
+            let wantsEvents: Bool = request.fields[.accept]?.lowercased() == "text/event-stream"
             self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
         }
     }

@@ -180,8 +180,10 @@ extension ClientConnection {
         switch phase {
         case .closed: return nil
         case .idle: return since + limits.idle
-        case .head where !output.isEmpty: return lastWrite + limits.writeStall
-        case .head: return sending == .done || sending == .stopped ? since + limits.headTime : nil
+        case .head where !output.isEmpty: return lastWrite + writeStall
+        case .head:
+            return sending == .done || sending == .stopped
+                ? since + (timeout ?? limits.headTime) : nil
         case .body:
             let write: Instant? = bodyWriteDeadline
             guard !isHeldBack, let progress = limits.bodyProgress else { return write }
@@ -189,12 +191,14 @@ extension ClientConnection {
         }
     }
 
+    private var writeStall: Duration { max(limits.writeStall, timeout ?? .zero) }
+
     /// When the rest of the request is dropped, because the server responds without reading it.
     ///
     /// The bytes of another protocol wait instead: neither side would notice the gap.
     private var bodyWriteDeadline: Instant? {
         let isUpgraded: Bool = sending == .upgraded || hasEndedUpgrade
-        return output.isEmpty || isUpgraded ? nil : lastWrite + limits.writeStall
+        return output.isEmpty || isUpgraded ? nil : lastWrite + writeStall
     }
 
     /// Acts on a deadline, if one has passed; `next(at:)` may then return a failure.

@@ -33,6 +33,8 @@ package struct ClientConnection: ~Copyable, Sendable {
     }
 
     let limits: ClientLimits
+    /// `ClientRequest.timeout` of the current request.
+    var timeout: Duration?
     var phase = Phase.idle
     var sending = Sending.done
     var output = OutgoingPieces()
@@ -86,7 +88,8 @@ package struct ClientConnection: ~Copyable, Sendable {
         phase = .head
         parser = ResponseParser()
         isToHead = request.method == .head
-        upgradeOffer = UpgradeOffer(request.fields["Upgrade"])
+        timeout = request.timeout
+        upgradeOffer = UpgradeOffer(request.fields[.upgrade])
         interimCount = 0
         hasReceived = false
         since = now

@@ -34,6 +34,8 @@ package struct ClientRequest: Equatable, Sendable {
     package var length: Length
     /// Identifies the client's own connection, so that the steps of its login meet one connection.
     package var loginOwner: String?
+    /// Replaces `ClientLimits.headTime`, and raises `writeStall`.
+    package var timeout: Duration?
 
     package init(
         _ method: HTTPMethod,
@@ -76,7 +78,7 @@ package struct ClientRequest: Equatable, Sendable {
             text.put(" HTTP/1.1")
             text.put(fields, except: ReservedFields.inRequest)
             // These two are for the next hop alone (RFC 9110 §7.8, §10.1.4).
-            switch (fields.contains("TE"), fields.contains("Upgrade")) {
+            switch (fields.contains(.te), fields.contains(.upgrade)) {
             case (true, true): text.put("\r\nConnection: TE, Upgrade")
             case (true, false): text.put("\r\nConnection: TE")
             case (false, true): text.put("\r\nConnection: Upgrade")
@@ -144,6 +146,7 @@ package struct ClientLimits: Equatable, Sendable {
         limits.chunkLineBytes = chunkLineBytes
         limits.chunkOverheadBytes = .max
         limits.bodyBytes = .max
+        limits.isLenient = true
         return limits
     }
 }

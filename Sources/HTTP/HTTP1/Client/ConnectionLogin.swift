@@ -31,7 +31,9 @@ extension HeaderFields {
     private static let loginSchemes: [StaticString] = ["ntlm", "negotiate", "nego2", "kerberos"]
 
     /// Whether these fields of a request have credentials that log in a connection.
-    package var logsInConnection: Bool { hasLogin(in: "authorization", needsData: false) }
+    package var logsInConnection: Bool {
+        contains(.authorization) && hasLogin(in: "authorization", needsData: false)
+    }
 
     /// Whether these fields of a 401 have a challenge that must be answered on the same connection.
     ///

@@ -87,7 +87,7 @@ struct BodyDecoder: Equatable, Sendable {
             switch state {
             case .data, .chunk: step = readContent(rest)
             case .chunkSize: step = try readChunkSize(rest, limits)
-            case .chunkEnd: step = try readChunkEnd(rest)
+            case .chunkEnd: step = try readChunkEnd(rest, limits)
             case .trailers: step = try readTrailer(rest, limits)
             case .done: return consumed
             }
@@ -110,31 +110,35 @@ struct BodyDecoder: Equatable, Sendable {
         _ bytes: borrowing Span<UInt8>,
         _ limits: HTTPLimits
     ) throws(HTTPFault) -> Int? {
-        switch scanner.next(in: bytes, limit: limits.chunkLineBytes) {
+        switch scanner.next(in: bytes, limit: limits.chunkLineBytes, isLenient: limits.isLenient) {
         case .more: return nil
         case .tooLong: throw .badRequest(.chunkOverhead)
         case .flaw(let flaw): throw .badRequest(flaw)
         case .line(let line):
-            scanner = LineScanner()
-            overhead += line.count + 2
+            let count: Int = endLine()
+            overhead += count
             let excess: Int = overhead - limits.chunkOverheadBytes
             guard excess <= 0 || excess / Self.shortestChunkLine <= total else {
                 throw .badRequest(.chunkOverhead)
             }
-            let size = try Self.chunkSize(bytes, line)
+            let size = try Self.chunkSize(bytes, line, limits)
             guard size <= limits.bodyBytes - total else {
                 throw .bodyTooLarge(limit: limits.bodyBytes)
             }
             total += size
             state = size == 0 ? .trailers : .chunk(remaining: size)
-            return line.count + 2
+            return count
         }
     }
+
+    /// Returns the bytes of the line that was found, with its end.
+    private mutating func endLine() -> Int { exchange(&scanner, with: LineScanner()).lineStart }
 
     /// Parses hexadecimal digits, and ignores an extension behind them.
     private static func chunkSize(
         _ bytes: borrowing Span<UInt8>,
-        _ line: Range<Int>
+        _ line: Range<Int>,
+        _ limits: HTTPLimits
     ) throws(HTTPFault) -> Int {
         var size = 0
         var index = line.lowerBound
@@ -143,20 +147,22 @@ struct BodyDecoder: Equatable, Sendable {
             size = size << 4 | Int(digit)
             index += 1
         }
-        guard index > line.lowerBound,
-            index == line.upperBound || bytes[index] == UInt8(ascii: ";")
+        var rest: Range<Int> = index..<line.upperBound
+        if limits.isLenient { rest = bytes.trimmed(rest) }
+        guard index > line.lowerBound, rest.isEmpty || bytes[rest.lowerBound] == UInt8(ascii: ";")
         else { throw .badRequest(.chunkSize) }
         return size
     }
 
-    private mutating func readChunkEnd(_ bytes: borrowing Span<UInt8>) throws(HTTPFault) -> Int? {
-        switch scanner.next(in: bytes, limit: 0) {
+    private mutating func readChunkEnd(_ bytes: borrowing Span<UInt8>, _ limits: HTTPLimits)
+        throws(HTTPFault) -> Int?
+    {
+        switch scanner.next(in: bytes, limit: 0, isLenient: limits.isLenient) {
         case .more: return nil
         case .tooLong, .flaw: throw .badRequest(.chunkEnd)
         case .line:
-            scanner = LineScanner()
             state = .chunkSize
-            return 2
+            return endLine()
         }
     }
 
@@ -165,16 +171,17 @@ struct BodyDecoder: Equatable, Sendable {
         _ bytes: borrowing Span<UInt8>,
         _ limits: HTTPLimits
     ) throws(HTTPFault) -> Int? {
-        switch scanner.next(in: bytes, limit: max(0, limits.fieldBytes - trailerBytes)) {
+        let room: Int = max(0, limits.fieldBytes - trailerBytes)
+        switch scanner.next(in: bytes, limit: room, isLenient: limits.isLenient) {
         case .more: return nil
         case .tooLong: throw .fieldsTooLarge(limit: limits.fieldBytes)
         case .flaw(let flaw): throw .badRequest(flaw)
         case .line(let line):
-            scanner = LineScanner()
-            trailerBytes += line.count + 2
+            let count: Int = endLine()
+            trailerBytes += count
             guard !line.isEmpty else {
                 state = .done
-                return 2
+                return count
             }
             guard trailerBytes <= limits.fieldBytes else {
                 throw .fieldsTooLarge(limit: limits.fieldBytes)
@@ -185,7 +192,7 @@ struct BodyDecoder: Equatable, Sendable {
             }
             let field = try FieldLine(bytes, line)
             if keepsTrailers { trailers.append(field, of: bytes) }
-            return line.count + 2
+            return count
         }
     }
 }

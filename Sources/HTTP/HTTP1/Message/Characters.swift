@@ -146,8 +146,9 @@ extension Span<UInt8> {
 
 /// Splits bytes into lines while they arrive, and scans each byte once.
 ///
-/// Only CR LF ends a line, which is stricter than RFC 9112 §2.2. Control characters other than the
-/// tab are refused at once, so that the result does not depend on how the bytes were split.
+/// Only CR LF ends a line of a request, which is stricter than RFC 9112 §2.2. Control characters
+/// other than the tab are refused at once, so that the result does not depend on how the bytes
+/// were split.
 ///
 /// The parsers of heads and of chunked bodies read their lines with it.
 struct LineScanner: Equatable, Sendable {
@@ -165,7 +166,9 @@ struct LineScanner: Equatable, Sendable {
 
     /// The next line of `bytes`, which must begin with the same byte at each call.
     @inline(__always)
-    mutating func next(in bytes: borrowing Span<UInt8>, limit: Int) -> Found {
+    mutating func next(in bytes: borrowing Span<UInt8>, limit: Int, isLenient: Bool = false)
+        -> Found
+    {
         let stop = min(bytes.count, lineStart + limit + 1)
         var index = scanned
         while index < stop {
@@ -176,13 +179,14 @@ struct LineScanner: Equatable, Sendable {
                 index += 1
                 continue
             }
-            guard byte == ASCII.carriageReturn else {
+            if byte == ASCII.carriageReturn {
+                guard index + 1 < bytes.count else { break }
+                guard bytes[index + 1] == ASCII.lineFeed else { return .flaw(.bareCarriageReturn) }
+            } else if byte != ASCII.lineFeed || !isLenient {
                 return .flaw(byte == ASCII.lineFeed ? .bareLineFeed : .controlCharacter)
             }
-            guard index + 1 < bytes.count else { break }
-            guard bytes[index + 1] == ASCII.lineFeed else { return .flaw(.bareCarriageReturn) }
             let line = lineStart..<index
-            lineStart = index + 2
+            lineStart = index + (byte == ASCII.lineFeed ? 1 : 2)
             scanned = lineStart
             return .line(line)
         }

@@ -2,11 +2,14 @@
 
 /// A list of names in lower case; one that ends with a hyphen stands for all that begin with it.
 ///
-/// A table of first letters and lengths rules out most fields without a comparison.
+/// A field with a `FieldToken` needs no comparison. A table of first letters and lengths rules out
+/// most others.
 package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
     private let names: [StaticString]
     /// For the five low bits of each first byte, one bit for each length that a name may have.
     private let lengths: InlineArray<32, UInt64>
+    /// The `FieldToken.bit` of each token in the list, and that of `other`.
+    let tokens: UInt64
 
     private init(_ names: [StaticString]) {
         self.names = names
@@ -17,6 +20,12 @@ package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
             lengths[Int(name.utf8Start[0] & 31)] |= (isPrefix ? UInt64.max : 1) << min(count, 63)
         }
         self.lengths = lengths
+        tokens = FieldToken.allCases.reduce(FieldToken.other.bit) { tokens, token in
+            let index: Int? = token.name.withUTF8Buffer {
+                Self.index(of: $0.span, in: names, false)
+            }
+            return index == nil ? tokens : tokens | token.bit
+        }
     }
 
     package convenience init(arrayLiteral names: StaticString...) { self.init(names) }
@@ -25,23 +34,27 @@ package final class FieldNames: ExpressibleByArrayLiteral, Sendable {
         FieldNames(first.names + second.names)
     }
 
-    /// The place in the list of a field's name; `withAliases` takes an alias for its name.
+    /// Whether the list has a field's name; `withAliases` takes an alias for its name.
     @inline(__always)
-    func index(
-        of entry: HeaderFields.Entry,
+    func contains(
+        _ entry: HeaderFields.Entry,
         in bytes: borrowing Span<UInt8>,
         withAliases: Bool = false
-    )
-        -> Int?
-    {
-        guard
-            lengths[unchecked: Int(entry.initial)]
-                &>> UInt64(truncatingIfNeeded: min(entry.nameLength, 63)) & 1 == 1
-        else { return nil }
-        return index(of: bytes.extracting(entry.name), withAliases: withAliases)
+    ) -> Bool {
+        guard entry.token == .other else { return tokens & entry.token.bit != 0 }
+        let length = UInt64(truncatingIfNeeded: min(entry.nameLength, 63))
+        guard lengths[unchecked: Int(entry.initial)] &>> length & 1 == 1 else { return false }
+        return Self.index(of: bytes.extracting(entry.name), in: names, withAliases) != nil
     }
 
-    func index(of name: borrowing Span<UInt8>, withAliases: Bool = false) -> Int? {
+    /// The place of a name in the list.
+    func index(of name: borrowing Span<UInt8>) -> Int? { Self.index(of: name, in: names, false) }
+
+    private static func index(
+        of name: borrowing Span<UInt8>,
+        in names: [StaticString],
+        _ withAliases: Bool
+    ) -> Int? {
         search: for (index, listed) in names.enumerated() {
             let text = UnsafeBufferPointer(start: listed.utf8Start, count: listed.utf8CodeUnitCount)
             guard
@@ -109,11 +122,11 @@ enum NameKind: UInt8 {
 /// other sign than a hyphen is an alias.
 extension HeaderFields {
     /// Whether a name is an alias.
-    package var hasAliases: Bool { entries.contains(where: isAlias) }
+    package var hasAliases: Bool { contains(.other) && entries.contains(where: isAlias) }
 
     /// Removes the fields called by one of `names`, and their aliases.
     package mutating func removeAll(like names: FieldNames) {
-        removeEntries { $0.isLike(names, $1) }
+        if tokens & names.tokens != 0 { removeEntries { $0.isLike(names, $1) } }
     }
 
     /// Removes only the aliases of `names`.
@@ -139,7 +152,7 @@ extension HeaderFields {
 
     @inline(__always)
     private func isLike(_ names: FieldNames, _ entry: Entry) -> Bool {
-        names.index(of: entry, in: storage.span, withAliases: true) != nil
+        names.contains(entry, in: storage.span, withAliases: true)
     }
 
     private func folded(_ entry: Entry) -> [UInt8] { storage[entry.name].map(FieldNames.folded) }

@@ -12,14 +12,18 @@ struct FramingFacts: Equatable, Sendable {
     private var closes = false
     private var staysOpen = false
 
-    mutating func add(_ line: FieldLine, _ bytes: borrowing Span<UInt8>) throws(HTTPFault) {
-        switch line.name.count {
-        case 10 where bytes.holdsIgnoringCase("connection", at: line.name):
-            addConnection(line.value, bytes)
-        case 14 where bytes.holdsIgnoringCase("content-length", at: line.name):
-            guard length == nil else { throw .badRequest(.lengthRepeated) }
-            length = try Self.length(bytes, line.value)
-        case 17 where bytes.holdsIgnoringCase("transfer-encoding", at: line.name):
+    /// - `isLenient`: see `HTTPLimits.isLenient`.
+    mutating func add(_ line: FieldLine, _ bytes: borrowing Span<UInt8>, isLenient: Bool = false)
+        throws(HTTPFault)
+    {
+        switch line.token {
+        case .connection: addConnection(line.value, bytes)
+        case .contentLength:
+            guard length == nil || isLenient else { throw .badRequest(.lengthRepeated) }
+            let stated: Int = try Self.length(bytes, line.value)
+            guard length ?? stated == stated else { throw .badRequest(.lengthRepeated) }
+            length = stated
+        case .transferEncoding:
             try addCodings(line.value, bytes)
         default:
             break
@@ -98,12 +102,12 @@ struct RequestFacts: Equatable, Sendable {
     private var expectsOther = false
 
     mutating func add(_ line: FieldLine, _ bytes: borrowing Span<UInt8>) throws(HTTPFault) {
-        switch line.name.count {
-        case 4 where bytes.holdsIgnoringCase("host", at: line.name):
+        switch line.token {
+        case .host:
             guard !hasHost else { throw .badRequest(.hostRepeated) }
             guard HostSyntax.isValid(bytes, line.value) else { throw .badRequest(.hostInvalid) }
             hasHost = true
-        case 6 where bytes.holdsIgnoringCase("expect", at: line.name):
+        case .expect:
             if bytes.holdsIgnoringCase("100-continue", at: line.value) {
                 expectsContinue = true
             } else {

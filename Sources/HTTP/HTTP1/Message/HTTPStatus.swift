@@ -2,12 +2,15 @@
 
 /// A status code (RFC 9110 §15).
 package struct HTTPStatus: Hashable, Sendable {
-    /// Three digits, 100 to 599.
+    /// RFC 9110 §15 ends at 599, but applications use the rest, and other proxies pass it on.
+    static let codes: ClosedRange<Int> = 100...999
+
+    /// One of `codes`.
     package let code: UInt16
 
     /// `code` must have three digits.
     package init(_ code: UInt16) {
-        precondition((100...599).contains(code), "there is no status \(code)")
+        precondition(Self.codes.contains(Int(code)), "there is no status \(code)")
         self.code = code
     }
 

@@ -16,27 +16,38 @@ package struct HeaderFields: Sendable {
         /// The five low bits of the name's first byte, which do not depend on its case.
         let initial: UInt8
         let kind: NameKind
+        let token: FieldToken
         /// Whether the value is known to have no control character but the tab.
         let isClean: Bool
 
         @inline(__always)
-        init(name: Range<Int>, value: Range<Int>, initial: UInt8, _ kind: NameKind, isClean: Bool) {
+        init(
+            name: Range<Int>,
+            value: Range<Int>,
+            initial: UInt8,
+            _ kind: NameKind,
+            _ token: FieldToken,
+            isClean: Bool
+        ) {
             nameStart = UInt32(truncatingIfNeeded: name.lowerBound)
             nameCount = UInt32(truncatingIfNeeded: name.upperBound &- name.lowerBound)
             valueStart = UInt32(value.lowerBound)
             valueCount = UInt32(truncatingIfNeeded: value.upperBound &- value.lowerBound)
             self.initial = initial & 31
             self.kind = kind
+            self.token = token
             self.isClean = isClean
         }
 
         /// Looks at a name and a value that lie in `bytes`.
         init(name: Range<Int>, value: Range<Int>, in bytes: borrowing Span<UInt8>) {
+            let kind = NameKind(of: bytes.extracting(name))
             self.init(
                 name: name,
                 value: value,
                 initial: name.isEmpty ? 0 : bytes[name.lowerBound],
-                NameKind(of: bytes.extracting(name)),
+                kind,
+                kind == .plain ? FieldToken(plain: bytes.extracting(name)) : .other,
                 isClean: bytes.isFieldValue(value)
             )
         }
@@ -55,6 +66,8 @@ package struct HeaderFields: Sendable {
     /// The bytes of all names and values, possibly with other bytes between them.
     private(set) var storage: [UInt8]
     private(set) var entries: [Entry]
+    /// The `FieldToken.bit` of each entry.
+    private(set) var tokens: UInt64 = 0
 
     package init() {
         storage = []
@@ -65,7 +78,10 @@ package struct HeaderFields: Sendable {
     init(storage: [UInt8], entries: [Entry]) {
         self.storage = storage
         self.entries = entries
+        noteTokens()
     }
+
+    private mutating func noteTokens() { tokens = entries.reduce(0) { $0 | $1.token.bit } }
 
     package var count: Int { entries.count }
     package var isEmpty: Bool { entries.isEmpty }
@@ -82,16 +98,11 @@ package struct HeaderFields: Sendable {
 
     package func contains(_ name: String) -> Bool { index(of: name) != nil }
 
-    /// Whether there is exactly one field called `name`.
-    package func containsOnce(_ name: String) -> Bool {
-        index(of: name).map { index(of: name, from: $0 + 1) == nil } ?? false
-    }
-
     /// Compares lengths first, because most searches find nothing.
-    private func index(of name: String, from start: Int = 0) -> Int? {
+    private func index(of name: String) -> Int? {
         let length: Int = name.utf8.count
         let entries: Span<Entry> = entries.span
-        var index: Int = start
+        var index: Int = 0
         while index < entries.count {
             if entries[unchecked: index].nameLength == length, has(entries[index], name) {
                 return index
@@ -102,8 +113,21 @@ package struct HeaderFields: Sendable {
     }
 
     /// Whether there is a `Connection: close`.
-    var asksToClose: Bool {
-        contains("Connection") && values(of: "Connection").contains { $0.lowercased() == "close" }
+    var asksToClose: Bool { contains(.connection) && elements(of: .connection).contains("close") }
+
+    package mutating func append(_ token: FieldToken, _ value: String) {
+        var value: String = value
+        let name = UnsafeBufferPointer(
+            start: token.name.utf8Start,
+            count: token.name.utf8CodeUnitCount
+        )
+        value.withUTF8 { value in
+            let (names, values) = store(name, value)
+            let isClean: Bool = value.span.isFieldValue(value.indices)
+            add(
+                Entry(name: names, value: values, initial: name[0], .plain, token, isClean: isClean)
+            )
+        }
     }
 
     package mutating func append(_ name: String, _ value: String) {
@@ -125,20 +149,31 @@ package struct HeaderFields: Sendable {
         }
     }
 
-    /// Stores a field as its line has it, so that it is written with one copy.
-    mutating func append(
+    package mutating func append(
         nameBytes: UnsafeBufferPointer<UInt8>,
         valueBytes: UnsafeBufferPointer<UInt8>
     ) {
-        let name: Range<Int> = storage.count..<storage.count + nameBytes.count
-        ShortText.append(to: &storage, capacity: nameBytes.count + 2 + valueBytes.count) { text in
-            text.put(bytes: nameBytes)
+        let (name, value) = store(nameBytes, valueBytes)
+        add(Entry(name: name, value: value, in: storage.span))
+    }
+
+    /// Stores a field as its line has it, so that it is written with one copy.
+    private mutating func store(
+        _ name: UnsafeBufferPointer<UInt8>,
+        _ value: UnsafeBufferPointer<UInt8>
+    ) -> (name: Range<Int>, value: Range<Int>) {
+        let start: Int = storage.count
+        ShortText.append(to: &storage, capacity: name.count + 2 + value.count) { text in
+            text.put(bytes: name)
             text.put(": ")
-            text.put(bytes: valueBytes)
+            text.put(bytes: value)
         }
-        entries.append(
-            Entry(name: name, value: name.upperBound + 2..<storage.count, in: storage.span)
-        )
+        return (start..<start + name.count, start + name.count + 2..<storage.count)
+    }
+
+    private mutating func add(_ entry: Entry) {
+        entries.append(entry)
+        tokens |= entry.token.bit
     }
 
     /// Replaces the first field called `name`, and removes the others.
@@ -158,8 +193,7 @@ package struct HeaderFields: Sendable {
 
     /// Removes all fields called `name`.
     package mutating func remove(_ name: String) {
-        guard contains(name) else { return }
-        entries = entries.filter { !has($0, name) }
+        removeEntries { $0.has($1, name) }
     }
 
     /// Removes the entries that meet the condition, and copies nothing if there are none.
@@ -167,6 +201,7 @@ package struct HeaderFields: Sendable {
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
         guard entries.contains(where: { isUnwanted(self, $0) }) else { return }
         entries = entries.filter { !isUnwanted(self, $0) }
+        noteTokens()
     }
 
     /// Replaces the values of the fields called by one of `names`, which are in lower case.
@@ -183,7 +218,7 @@ package struct HeaderFields: Sendable {
     ) {
         for index in entries.indices {
             let entry = entries[index]
-            guard let name = names.index(of: entry, in: storage.span) else { continue }
+            guard let name = names.index(of: storage.span.extracting(entry.name)) else { continue }
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
@@ -258,6 +293,7 @@ struct FieldLine: Equatable {
     /// The value without white space around it.
     let value: Range<Int>
     let isAlias: Bool
+    let token: FieldToken
 
     /// Parses `range`, which must not be empty, nor have control characters other than the tab.
     init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
@@ -273,6 +309,7 @@ struct FieldLine: Equatable {
         }
         guard colon > range.lowerBound else { throw .badRequest(.fieldName) }
         name = range.lowerBound..<colon
+        token = isAlias ? .other : FieldToken(plain: bytes.extracting(name))
         value = bytes.trimmed(colon + 1..<range.upperBound)
     }
 }
@@ -306,6 +343,7 @@ struct FieldSection: Equatable, Sendable {
                 value: field.value,
                 initial: bytes[range.lowerBound],
                 field.isAlias ? .alias : .plain,
+                field.token,
                 isClean: true
             )
         )

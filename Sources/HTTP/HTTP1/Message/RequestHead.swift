@@ -38,7 +38,16 @@ package final class RequestHead: Sendable {
     /// The percent-encoded path; `*` for the server as a whole.
     package var path: String {
         if target.isWholeServer { return "*" }
-        return target.path.isEmpty ? "/" : fields.string(target.path)
+        return target.path.isEmpty ? "/" : text(target.path)
+    }
+
+    /// A part of the target, with the bytes above ASCII percent-encoded; curl sends them as typed.
+    private func text(_ range: Range<Int>) -> String {
+        guard target.isLoose else { return fields.string(range) }
+        return fields.storage[range].map {
+            $0 < 0x80 ? String(Unicode.Scalar($0)) : "%" + String($0, radix: 16, uppercase: true)
+        }
+        .joined()
     }
 
     /// See `HTTPLimits.allowsLooseTargets`.
@@ -82,7 +91,7 @@ package final class RequestHead: Sendable {
     private static var end: UInt32 { UInt32(littleEndian: 0x0A0D_0A0D) }
 
     /// The percent-encoded query, without its question mark.
-    package var query: String? { target.query.map { fields.string($0) } }
+    package var query: String? { target.query.map(text) }
 }
 
 extension RequestHead: Equatable {
@@ -288,7 +297,7 @@ struct RequestTarget: Equatable, Sendable {
 
     /// Whether a byte is not allowed, or a percent sign lacks its two hexadecimal digits.
     ///
-    /// Throws for a fragment, and for a byte that is not visible ASCII.
+    /// Throws for a fragment, a space and a control character.
     private static func isLoose(
         _ bytes: borrowing Span<UInt8>,
         _ range: Range<Int>,
@@ -299,7 +308,7 @@ struct RequestTarget: Equatable, Sendable {
         while index < range.upperBound {
             let byte = bytes[index]
             if !isAllowed(byte) {
-                guard byte > ASCII.space, byte < ASCII.delete, byte != UInt8(ascii: "#") else {
+                guard byte > ASCII.space, byte != ASCII.delete, byte != UInt8(ascii: "#") else {
                     throw .badRequest(.target)
                 }
                 isLoose = true
@@ -361,10 +370,16 @@ extension RequestHead {
     /// Makes the head of a GET that has not come over a connection; `target` is a percent-encoded
     /// path, and perhaps a query.
     package static func get(_ target: String) throws(HTTPFault) -> RequestHead {
-        let bytes = Array("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8)
+        try parse(Array("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8), HTTPLimits())
+    }
+
+    /// Parses exactly one head.
+    package static func parse(_ bytes: [UInt8], _ limits: HTTPLimits) throws(HTTPFault)
+        -> RequestHead
+    {
         var parser = HeadParser()
         // A target with a line end would make two requests.
-        guard case .complete(let head, bytes.count) = try parser.advance(bytes.span, HTTPLimits())
+        guard case .complete(let head, bytes.count) = try parser.advance(bytes.span, limits)
         else { throw .badRequest(.requestLine) }
         return head
     }

@@ -35,7 +35,7 @@ struct StatusLine: Equatable, Sendable {
             guard let digit = ASCII.digit(bytes[index]) else { throw .statusLine }
             code = code * 10 + digit
         }
-        guard (100...599).contains(code) else { throw .statusLine }
+        guard HTTPStatus.codes.contains(code) else { throw .statusLine }
         guard range.count == 12 || bytes[start + 12] == ASCII.space else { throw .statusLine }
         status = HTTPStatus(UInt16(code))
     }
@@ -63,7 +63,7 @@ struct ResponseParser: Equatable, Sendable {
         let parsing = limits.parsing
         while true {
             let room = line == nil ? limits.statusLineBytes : section.room(parsing)
-            switch scanner.next(in: bytes, limit: max(0, room)) {
+            switch scanner.next(in: bytes, limit: max(0, room), isLenient: true) {
             case .more:
                 return .more
             case .flaw(let flaw):
@@ -82,7 +82,7 @@ struct ResponseParser: Equatable, Sendable {
                     return .complete(try head(line, bytes, count, isToHead, limits), count)
                 }
                 do throws(HTTPFault) {
-                    try facts.add(try section.add(range, bytes, parsing), bytes)
+                    try facts.add(try section.add(range, bytes, parsing), bytes, isLenient: true)
                 } catch {
                     throw ResponseFault(error, limits: limits)
                 }
@@ -107,10 +107,9 @@ struct ResponseParser: Equatable, Sendable {
         var length = stated
         if !line.status.allowsContent || isToHead {
             length = BodyLength.none
-            // 304 and a response to HEAD state the length of content that they do not have. With
-            // any other status the server may send it, and it would be taken for the next response.
-            let mayState = isToHead || line.status == .notModified
-            if !mayState, let stated, stated != BodyLength.none { keepsAlive = false }
+            // Some servers send the content all the same, and it would be taken for the response
+            // to another client's request.
+            if stated.map({ $0 != BodyLength.none }) ?? isToHead { keepsAlive = false }
         } else if length == nil {
             keepsAlive = false
         }
@@ -127,7 +126,7 @@ struct ResponseParser: Equatable, Sendable {
 
 /// Why a response is refused and its connection is not used again.
 package enum ResponseFault: Error, Hashable, Sendable {
-    /// The first line is not a version, a status of 100 to 599 and a reason.
+    /// The first line is not a version, a status of 100 to 999 and a reason.
     case statusLine
     /// The version is neither HTTP/1.1 nor HTTP/1.0.
     case version

@@ -48,7 +48,7 @@ extension ShortText {
         let entries: Span<HeaderFields.Entry> = fields.entries.span
         for index in entries.indices {
             let entry: HeaderFields.Entry = entries[index]
-            guard entry.kind != .invalid, reserved.index(of: entry, in: bytes) == nil else {
+            guard entry.kind != .invalid, !reserved.contains(entry, in: bytes) else {
                 continue
             }
             let name: Range<Int> = entry.name
@@ -101,5 +101,45 @@ extension [UInt8] {
             text.put(trailers, except: ReservedFields.inTrailers)
             text.put("\r\n\r\n")
         }
+    }
+}
+
+/// What HTTP/2 sends, which frames fields by itself.
+extension HeaderFields {
+    /// The bytes of one field.
+    package typealias Bytes = (name: UnsafeBufferPointer<UInt8>, value: UnsafeBufferPointer<UInt8>)
+
+    /// RFC 9113 §8.2.2 forbids these.
+    private static let ofConnections: FieldNames = [
+        "connection", "keep-alive", "proxy-connection", "te", "transfer-encoding", "upgrade",
+    ]
+
+    /// Calls `body` with the fields that HTTP/2 allows, without white space around their values.
+    package func withBytes<Result>(_ body: ([Bytes]) -> Result) -> Result {
+        storage.withUnsafeBufferPointer { bytes in
+            var fields: [Bytes] = []
+            fields.reserveCapacity(entries.count)
+            for entry in entries
+            where entry.kind != .invalid && entry.isClean
+                && !Self.ofConnections.contains(entry, in: bytes.span)
+            {
+                let value: Range<Int> = bytes.span.trimmed(entry.value)
+                fields.append((.init(rebasing: bytes[entry.name]), .init(rebasing: bytes[value])))
+            }
+            return body(fields)
+        }
+    }
+}
+
+extension ServerResponse {
+    /// The fields with those that the connection adds; `length` is `nil` if it is not known.
+    package func allFields(length: Int?) -> HeaderFields {
+        var all: HeaderFields = fields
+        all.reserve(128)
+        all.remove(.contentLength)
+        if !isProxied || !all.contains(.date) { all.set(.date, date.text) }
+        if let requestID { all.set(.requestID, requestID) }
+        if let length, status.allowsContent { all.append(.contentLength, String(length)) }
+        return all
     }
 }

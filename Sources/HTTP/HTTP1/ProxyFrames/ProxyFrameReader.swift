@@ -181,7 +181,9 @@ package struct ProxyFrameReader: Sendable {
     ) throws(ProxyFault) -> ResponseFrame {
         let code = try cursor.number(2)
         let isUpgrade = code == 101 && kind == .responseToUpgrade
-        guard (200...599).contains(code) || isUpgrade else { throw .invalid }
+        guard code >= 200 && HTTPStatus.codes.contains(Int(code)) || isUpgrade else {
+            throw .invalid
+        }
         let status = HTTPStatus(UInt16(code))
         let length = try cursor.length()
         guard length != ClientRequest.Length.none else { throw .malformed }

@@ -57,12 +57,6 @@ package struct ResponseFrame: Equatable, Sendable {
 }
 
 extension HeaderFields {
-    /// The range of the value of the first field called `name`, which is in lower case.
-    func range(of name: StaticString) -> Range<Int>? {
-        let span = storage.span
-        return entries.first { span.holdsIgnoringCase(name, at: $0.name) }?.value
-    }
-
     private static let noNames: FieldNames = []
     private static let hopByHop: FieldNames = [
         "te", "upgrade", "connection", "keep-alive", "content-length", "transfer-encoding",
@@ -78,13 +72,14 @@ extension HeaderFields {
     /// `Content-Length` is left out, because the length travels in the head of the proxied message.
     /// `TE` is reduced to `trailers`. The result shares the bytes of these fields.
     package func forwardable(except names: FieldNames) -> HeaderFields {
+        guard tokens & (Self.hopByHop.tokens | names.tokens) != 0 else { return self }
         let span = storage.span
         let all = entries.span
         let hopByHop = Self.hopByHop
         var first: Int = 0
         var takesTrailers: Bool = false
-        while first < all.count, hopByHop.index(of: all[first], in: span) == nil,
-            names.index(of: all[first], in: span) == nil
+        while first < all.count, !hopByHop.contains(all[first], in: span),
+            !names.contains(all[first], in: span)
         {
             first += 1
         }
@@ -94,9 +89,9 @@ extension HeaderFields {
         let kept = [Entry](unsafeUninitializedCapacity: all.count + 8) { kept, count in
             for index in all.indices {
                 let entry: Entry = all[index]
-                if index >= first, hopByHop.index(of: entry, in: span) != nil {
+                if index >= first, hopByHop.contains(entry, in: span) {
                     takesTrailers = takesTrailers || Self.takesTrailers(span, entry)
-                } else if index < first || names.index(of: entry, in: span) == nil,
+                } else if index < first || !names.contains(entry, in: span),
                     options.isEmpty || !options.contains(storage[entry.name].map(ASCII.lowercased))
                 {
                     kept.initializeElement(at: count, to: entry)
@@ -105,13 +100,13 @@ extension HeaderFields {
             }
         }
         var fields = HeaderFields(storage: storage, entries: kept)
-        if takesTrailers { fields.append("TE", "trailers") }
+        if takesTrailers { fields.append(.te, "trailers") }
         return fields
     }
 
     /// Whether the field is a `TE` that accepts trailers (RFC 9110 §10.1.4).
     private static func takesTrailers(_ bytes: borrowing Span<UInt8>, _ entry: Entry) -> Bool {
-        guard bytes.holdsIgnoringCase("te", at: entry.name) else { return false }
+        guard entry.token == .te else { return false }
         var start = entry.value.lowerBound
         while let coding = bytes.nextListElement(from: &start, to: entry.value.upperBound) {
             var end = coding.lowerBound
@@ -126,7 +121,7 @@ extension HeaderFields {
     var connectionOptions: Set<[UInt8]> {
         var options: Set<[UInt8]> = []
         let span = storage.span
-        for entry in entries where span.holdsIgnoringCase("connection", at: entry.name) {
+        for entry in entries where entry.token == .connection {
             var start = entry.value.lowerBound
             while let option = span.nextListElement(from: &start, to: entry.value.upperBound) {
                 // `close` is no field.
@@ -143,16 +138,16 @@ extension HeaderFields {
 /// Other protocols than HTTP (RFC 9110 §7.8).
 extension HeaderFields {
     /// Whether the protocol is WebSocket, whose close frame tells an end from a break.
-    package var upgradesToWebSocket: Bool { self["Upgrade"]?.lowercased() == "websocket" }
+    package var upgradesToWebSocket: Bool { self[.upgrade]?.lowercased() == "websocket" }
 
     /// The protocols that the sender asks for.
     ///
     /// `nil` unless `Connection` names the field: otherwise an intermediary that knows nothing of
     /// upgrades has passed it on.
     package var wantedUpgrade: String? {
-        guard let wanted = self["Upgrade"] else { return nil }
+        guard let wanted = self[.upgrade] else { return nil }
         let span = storage.span
-        for entry in entries where span.holdsIgnoringCase("connection", at: entry.name) {
+        for entry in entries where entry.token == .connection {
             var start = entry.value.lowerBound
             while let option = span.nextListElement(from: &start, to: entry.value.upperBound) {
                 if span.holdsIgnoringCase("upgrade", at: option) { return wanted }

@@ -95,7 +95,7 @@ struct ResponseSerializer {
             output.reserveCapacity(256 + fieldBytes + (isLarge ? 0 : response.body.count))
         }
         Self.appendHead(response.status, response.fields, to: &output)
-        let own: Range<Int>? = response.isProxied ? response.fields.range(of: "date") : nil
+        let own: Range<Int>? = response.isProxied ? response.fields.range(of: .date) : nil
         if own == nil { output.append(contentsOf: response.date.field) }
         let capacity: Int = 32 + (own?.count ?? 0) + (response.requestID?.utf8.count ?? 0)
         ShortText.append(to: &output, capacity: capacity) { text in

@@ -8,6 +8,7 @@ package struct Request: Sendable {
     private let dispatch: RoutedRequest
     private let address: SocketAddress
     private let isSecure: Bool
+    package let isHTTP2: Bool
     package let body: [UInt8]
     /// The client's `X-Request-Id`, if it has 1 to 128 visible ASCII characters; otherwise a
     /// generated ID.
@@ -18,8 +19,10 @@ package struct Request: Sendable {
         body: [UInt8],
         id: String,
         from address: SocketAddress,
-        isSecure: Bool = false
+        isSecure: Bool = false,
+        isHTTP2: Bool = false
     ) {
+        self.isHTTP2 = isHTTP2
         self.dispatch = dispatch
         self.address = address
         self.isSecure = isSecure

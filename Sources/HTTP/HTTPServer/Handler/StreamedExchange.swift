@@ -51,7 +51,7 @@ package struct StreamedExchange: Sendable {
     /// Performs `actions` in order, with one write to the socket.
     package func perform(_ actions: [Action]) {
         server.remote.post(moving: actions.reduce(0) { $0 + $1.size }) { loop in
-            server.server(on: loop)?.sessions[session]?.perform(request, actions)
+            server.server(on: loop)?.connection(session)?.perform(request, actions)
         }
     }
 }
@@ -75,8 +75,30 @@ package enum StreamedEvent: Equatable, Sendable {
     /// The response has not begun, and the body has made no progress, for `timeout`; or an
     /// upgraded connection has been idle.
     case overdue
-    /// The client has disconnected, or its body is malformed; the last event.
+    /// The client is gone, for the reason in `StreamedClient.departure`; the last event.
     case left
+}
+
+/// Why a request has lost its client; the raw values are words of the access log.
+package enum Departure: String, CaseIterable, Sendable {
+    /// The client has closed its connection.
+    case closed
+    /// The client has reset its connection.
+    case reset
+    /// The client has reset this stream of HTTP/2.
+    case cancelled
+    /// The client's machine no longer answers.
+    case vanished
+    /// The client has stopped sending its body.
+    case stalled
+    /// The client has stopped taking the response.
+    case notReading = "not-reading"
+    /// The client has broken the protocol.
+    case malformed
+    /// The rules of admission have changed, and refuse the request.
+    case excluded
+    /// The server has ended.
+    case stopped
 }
 
 /// The result of a `StreamedHandler`.
@@ -99,11 +121,19 @@ package protocol StreamedListener: AnyObject {
     var directSocket: Int32? { get }
     /// This many bytes have gone to `directSocket`, in place of `StreamedEvent.content`.
     func passed(_ count: Int)
+    /// Whether the listener gets all of the body that has arrived before `left`, even unasked.
+    var outlivesClient: Bool { get }
+}
+
+extension StreamedListener {
+    package var outlivesClient: Bool { false }
 }
 
 /// Controls one request on the loop of its connection.
 package protocol StreamedClient: AnyObject {
     var loop: EventLoop { get }
+    /// `nil` before `StreamedEvent.left`.
+    var departure: Departure? { get }
     /// Queues an action until the end of the turn, so that no event comes from within this call.
     func perform(_ action: StreamedExchange.Action)
     /// Carries the queued actions out now; events may come from within this call.

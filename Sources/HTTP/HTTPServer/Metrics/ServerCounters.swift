@@ -88,6 +88,12 @@ package struct ServerStatistics: Equatable, Sendable {
     package var bodiesCutOff = 0
     /// Requests that had to wait until the client took earlier responses.
     package var pipelinesHeld = 0
+    /// Connections on which the client has chosen HTTP/2.
+    package var http2Connections: Int = 0
+    /// Connections of HTTP/2 that were ended for their client's conduct, by `HTTP2Fault`.
+    package var http2Faults: [String: Int] = [:]
+    /// Streams of HTTP/2 that got 503, or were refused, because there were too many.
+    package var http2StreamsRefused: Int = 0
     /// Requests that are parked now.
     package var parked = 0
     /// Streams that are open now.
@@ -101,16 +107,18 @@ package struct ServerStatistics: Equatable, Sendable {
             \.connectionsOpen, \.connectionsAccepted, \.connectionsRefused,
             \.connectionsRefusedForAddress, \.acceptFailures, \.handshakeFailures, \.requests,
             \.timeouts, \.writeStalls, \.idleTimeouts, \.bodiesCutOff, \.pipelinesHeld, \.parked,
-            \.streams, \.proxyHeadersMalformed, \.proxyHeadersLate,
+            \.streams, \.proxyHeadersMalformed, \.proxyHeadersLate, \.http2Connections,
+            \.http2StreamsRefused,
         ]
         for number in numbers { self[keyPath: number] += other[keyPath: number] }
         responsesByClass = zip(responsesByClass, other.responsesByClass).map { $0 + $1 }
         faults.merge(other.faults, uniquingKeysWith: +)
+        http2Faults.merge(other.http2Faults, uniquingKeysWith: +)
     }
 }
 
 extension ServerStatistics {
-    package static let metrics: [Metric<Self>] = connections + requests + responses
+    package static let metrics: [Metric<Self>] = connections + requests + responses + http2
 
     private static let connections: [Metric<Self>] = [
         .gauge("http_connections", "HTTP connections open now.") { $0.connectionsOpen },
@@ -178,6 +186,21 @@ extension ServerStatistics {
         .counter(named: "http-timeouts") { $0.timeouts },
         // Prometheus gets requests and responses from `RequestCounter`, by route and status.
         .counter(named: "http-requests") { $0.requests },
+    ]
+
+    private static let http2: [Metric<Self>] = [
+        .counter("http2_connections", "Connections on which a visitor has chosen HTTP/2.") {
+            $0.http2Connections
+        },
+        .counter(
+            "http2_goaways",
+            "Connections of HTTP/2 ended for their client's conduct, by reason.",
+            by: "reason",
+            prefix: "http2-goaways-"
+        ) { $0.http2Faults },
+        .counter("http2_streams_refused", "Streams of HTTP/2 beyond the limits for visitors.") {
+            $0.http2StreamsRefused
+        },
     ]
 
     private static let responses: [Metric<Self>] = (1...5).map { digit in

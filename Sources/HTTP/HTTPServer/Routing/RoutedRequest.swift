@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import HTTP1
+package import Reactor
 import Synchronization
 
 /// A request's head with its route, decoded and admitted.
@@ -36,7 +37,7 @@ final class RoutedRequest: Sendable {
     init(_ head: RequestHead, router: Router, clientNames: [String] = []) {
         self.head = head
         self.clientNames = clientNames
-        requestID = RequestIDGenerator.accepted(head.fields["X-Request-Id"])
+        requestID = RequestIDGenerator.accepted(head.fields[.requestID])
         fieldChange = router.fieldChange(head.fields)
         let raw = head.path
         if let sole = router.sole {
@@ -93,16 +94,17 @@ final class RoutedRequest: Sendable {
     func require(_ group: RouteGroup) { furtherGroups.withLock { _ = $0.insert(group) } }
 
     /// The response with which the present rules refuse this request; `nil` if they admit it.
-    func refusal(by router: Router) -> Response? {
+    func refusal(by router: Router, of client: SocketAddress? = nil) -> Response? {
         let groups: [RouteGroup?] = [group] + furtherGroups.withLock { Array($0) }
         for group in groups {
-            let info = RequestHeadInfo(
+            var info = RequestHeadInfo(
                 method: head.method,
                 path: path,
                 fields: head.fields,
                 group: group,
                 clientNames: clientNames
             )
+            info.client = client
             if let refusal = router.admission(info) { return refusal }
         }
         return nil
@@ -136,6 +138,8 @@ package struct RequestHeadInfo: Sendable {
     package let group: RouteGroup?
     /// The common names of the client's certificate; empty without a certificate.
     package let clientNames: [String]
+    /// The client's address; only for an open request that is judged again.
+    package var client: SocketAddress?
 
     package init(
         method: HTTPMethod,

@@ -123,8 +123,7 @@ package struct Router: Sendable {
 
     /// Finds the route of a request by its host, or else by its path.
     func route(_ head: RequestHead) -> RouteMatch {
-        if let byHost, head.path != "*", let parameters = head.fields["Host"].flatMap(byHost.match)
-        {
+        if let byHost, head.path != "*", let parameters = head.fields[.host].flatMap(byHost.match) {
             return byHost.route.match(head.method, parameters)
         }
         return route(head.method, head.path)

@@ -220,6 +220,9 @@ package protocol ConnectionQuota: Sendable {
     func refusal(of peer: SocketAddress) -> ServerProblem?
     /// Ends a connection that was counted.
     func release(_ peer: SocketAddress)
+    /// Counts a stream of HTTP/2, or returns why there is no room for it.
+    func refusal(ofStreamOf peer: SocketAddress) -> ServerProblem?
+    func release(streamOf peer: SocketAddress)
 }
 
 /// The number of connections of each IP address, on all loops of a server together.
@@ -272,4 +275,10 @@ extension SocketAddress {
     var peerName: String {
         if case .unix = self { "unix" } else { description }
     }
+}
+
+/// The API's listeners have no HTTP/2, and tests need only the limit of each connection.
+extension AddressCounts {
+    func refusal(ofStreamOf peer: SocketAddress) -> ServerProblem? { nil }
+    func release(streamOf peer: SocketAddress) {}
 }

@@ -107,7 +107,7 @@ package final class Server: Sendable {
     package func readmit() {
         for loop in loops {
             loop.post { server in
-                for session in server.sessions.values { session.readmit() }
+                for connection in server.all { connection.readmit() }
             }
         }
     }
@@ -241,6 +241,8 @@ package struct ServerSettings: Sendable {
     package var quota: (any ConnectionQuota)?
     /// Whether a peer must begin its connections with a `ProxyHeader`.
     package var sendsProxyHeader: (@Sendable (SocketAddress) -> Bool)?
+    /// Whether a new client over TLS may choose HTTP/2; only for `Router.onEverything`.
+    package var offersHTTP2: (@Sendable () -> Bool)?
     /// Refused connections of one thread that get a response at one time; further ones are closed.
     package var turnedAway: Int = 256
     /// The longest deadline of a later or parked reply; longer ones are cut.

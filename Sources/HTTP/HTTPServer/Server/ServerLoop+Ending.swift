@@ -15,7 +15,7 @@ extension ServerLoop {
     func closeAfterResponses() {
         guard closesAfterResponsesSince == nil else { return }
         closesAfterResponsesSince = loop.now
-        for session in sessions.values { session.connection.closesAfterResponse = true }
+        for connection in all { connection.closeAfterResponse() }
     }
 
     /// Whether a service manager has passed the socket, which stays open for the next process.
@@ -46,10 +46,10 @@ extension ServerLoop {
         // idle connection is not in use, unless it is new.
         let announced = closesAfterResponsesSince ?? loop.now
         let isQuiet = loop.now - announced >= Self.lastRequestTime
-        for session in sessions.values {
-            session.finish(mayBegin: hasGrace && (session.isNew || !isQuiet))
+        for connection in all {
+            connection.finish(mayBegin: hasGrace && (connection.isNew || !isQuiet))
         }
-        guard !sessions.isEmpty || !headerReaders.isEmpty else { return end() }
+        guard count > 0 || !headerReaders.isEmpty else { return end() }
         loop.schedule(at: loop.now + min(grace, Self.lastRequestTime)) { [weak self] in
             for reader in self?.headerReaders ?? [:] { reader.value.close() }
         }
@@ -66,25 +66,23 @@ extension ServerLoop {
     }
 
     private func cutOff(after grace: Duration) {
-        after(grace) { grace > .zero ? $0.cutOff() : $0.close() }
-        after(grace + Self.lastResponseTime) { $0.close() }
+        after(grace) { grace > .zero ? $0.cutOff() : $0.close(.stopped) }
+        after(grace + Self.lastResponseTime) { $0.close(.stopped) }
     }
 
-    private func after(_ time: Duration, _ work: @escaping (Session) -> Void) {
+    private func after(_ time: Duration, _ work: @escaping (any ServedConnection) -> Void) {
         loop.schedule(at: loop.now + time) { [weak self] in
             guard let self else { return }
-            for session in self.sessions.values { work(session) }
+            for connection in all { work(connection) }
         }
     }
 }
 
 extension Session {
-    /// Whether the connection has not had a request.
-    fileprivate var isNew: Bool { requestNumber == 0 }
+    var isNew: Bool { requestNumber == 0 }
 
-    /// Accepts no further request, and closes the connection after the current one.
-    ///
-    /// With `mayBegin`, an idle connection may still send one.
+    func closeAfterResponse() { connection.closesAfterResponse = true }
+
     func finish(mayBegin: Bool) {
         // What has arrived already is a request that gets its response.
         if !isClosed, connection.isIdle { ready(.read) }
@@ -98,13 +96,12 @@ extension Session {
         endTurn()
     }
 
-    /// Answers an open request as if it had timed out, because the server ends.
     func cutOff() {
         guard !isClosed else { return }
         if let pending, case .later(_, let onDeadline) = pending.kind {
             answer(pending, with: onDeadline())
         }
         exchange?.deadline = now
-        checkExchangeDeadline()
+        exchange?.checkDeadline(at: now)
     }
 }

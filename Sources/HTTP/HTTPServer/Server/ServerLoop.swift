@@ -4,6 +4,7 @@ import Determinism
 import HTTP1
 import Logging
 import Reactor
+import TLS
 
 /// Serves the listener and the connections of one thread.
 final class ServerLoop {
@@ -42,6 +43,10 @@ final class ServerLoop {
     var slowReaders = SlowReaders()
     var listener: Listener?
     private(set) var sessions: [SessionID: Session] = [:]
+    /// The connections in their TLS handshake, and those with HTTP/2.
+    private var others: [SessionID: any ServedConnection] = [:]
+    /// The pipelined requests that wait for the next turn.
+    private var postponed: [(session: Session, effect: ServerEffect)] = []
     /// The connections that wait for their PROXY header, by descriptor.
     var headerReaders: [Int32: ProxyHeaderReader] = [:]
     private var turnedAway = 0
@@ -75,7 +80,11 @@ final class ServerLoop {
     var router: Router { context.router }
 
     /// Routes a head that is not among the recent ones.
-    func dispatch(_ head: RequestHead) -> RoutedRequest {
+    func dispatch(_ head: RequestHead, from socket: ClientSocket) -> RoutedRequest {
+        // Visitors do not repeat their heads, so the search would only cost time.
+        guard socket.certificate == nil, router.sole == nil else {
+            return RoutedRequest(head, router: router, clientNames: socket.certificate?.names ?? [])
+        }
         // Read first: if the rules change during admission, the head is admitted again next time.
         let version = admissionVersion()
         let dispatch = RoutedRequest(head, router: router)
@@ -110,7 +119,7 @@ final class ServerLoop {
     func adopt(_ limits: HTTPLimits, connections: Int) {
         // An open connection keeps its limits, so its client has to open another one.
         if limits != self.limits.values {
-            for session in sessions.values { session.connection.closesAfterResponse = true }
+            for connection in all { connection.closeAfterResponse() }
         }
         self.limits = SharedLimits(limits)
         self.connections = connections
@@ -136,38 +145,68 @@ final class ServerLoop {
         if case .unix = stream.peer {} else { stream.setNoDelay() }
         lastSession += 1
         let id = SessionID(number: lastSession)
+        let socket = ClientSocket(id, stream, on: loop, isTurnedAway: refusal != nil)
         do throws(Errno) {
-            let session = try makeSession(id, stream, isTurnedAway: refusal != nil)
-            session.connection.closesAfterResponse = closesAfterResponsesSince != nil
-            sessions[id] = session
-            crowd.grow(to: sessions.count)
-            if refusal != nil {
-                turnedAway += 1
-            } else {
-                counters.connections.increment()
+            guard let identity = context.identity?.value else {
+                let session = Session(socket, server: self)
+                try add(session)
+                return session.begin(refusal)
             }
-            session.begin(refusal)
+            socket.tls = try identity.accept(on: socket.number, at: WallClock.seconds)
+            if refusal == nil, context.settings.offersHTTP2?() == true { socket.tls?.offerHTTP2() }
+            let handshake = Handshake(socket, server: self, refusal: refusal)
+            try add(handshake)
+            handshake.begin()
         } catch {
             if refusal == nil { context.quota.release(peer) }
             acceptFailed(error)
         }
     }
 
-    private func makeSession(
-        _ id: SessionID,
-        _ stream: consuming StreamSocket,
-        isTurnedAway: Bool
-    ) throws(Errno) -> Session {
-        guard let identity = context.identity?.value else {
-            return try Session(id, stream, server: self, isTurnedAway: isTurnedAway)
+    private func add(_ connection: any ServedConnection) throws(Errno) {
+        try connection.socket.register(connection)
+        keep(connection)
+        crowd.grow(to: count)
+        if connection.socket.isTurnedAway {
+            turnedAway += 1
+        } else {
+            counters.connections.increment()
         }
-        return try SecureSession(
-            id,
-            stream,
-            server: self,
-            isTurnedAway: isTurnedAway,
-            identity: identity
-        )
+    }
+
+    /// Keeps a connection until `remove`, in place of its handshake.
+    func keep(_ connection: any ServedConnection) {
+        let session: Session? = connection as? Session
+        sessions[connection.socket.id] = session
+        others[connection.socket.id] = session == nil ? connection : nil
+    }
+
+    var count: Int { sessions.count + others.count }
+    var all: [any ServedConnection] { Array(sessions.values) + others.values }
+
+    func connection(_ id: SessionID) -> (any ServedConnection)? { sessions[id] ?? others[id] }
+
+    /// Whether the present identity admits the client of a connection with TLS.
+    func trusts(_ socket: ClientSocket) -> Bool {
+        context.identity?.value.admits(socket.certificate, at: WallClock.seconds) == true
+    }
+
+    /// Has a session go on with a pipelined request after the other connections have had a turn.
+    func postpone(_ effect: ServerEffect, of session: Session) {
+        postponed.append((session, effect))
+        guard postponed.count == 1 else { return }
+        loop.schedule(at: loop.now) { [weak self] in
+            guard let self else { return }
+            for (session, effect) in exchange(&postponed, with: []) { session.resume(effect) }
+        }
+    }
+
+    /// Notes what a connection holds, and ends stalled ones if all hold too much together.
+    func note(held bytes: Int, for id: SessionID, lastWrite: Instant) {
+        for id in slowReaders.note(bytes, for: id, lastWrite: lastWrite) {
+            counters.count { $0.writeStalls += 1 }
+            connection(id)?.close(.notReading)
+        }
     }
 
     /// The reason to refuse a new connection; otherwise counts it for its address.
@@ -193,20 +232,23 @@ final class ServerLoop {
         context.logger.warning("cannot take a connection", metadata: ["error": "\(error)"])
     }
 
-    func remove(_ session: Session) {
-        guard sessions.removeValue(forKey: session.id) != nil else { return }
-        if session.isTurnedAway {
+    func remove(_ socket: ClientSocket) {
+        guard
+            sessions.removeValue(forKey: socket.id) != nil
+                || others.removeValue(forKey: socket.id) != nil
+        else { return }
+        if socket.isTurnedAway {
             turnedAway -= 1
         } else {
             counters.connections.decrement()
-            context.quota.release(session.address)
+            context.quota.release(socket.peer)
         }
-        slowReaders.remove(session.id)
-        crowd.shrink(to: sessions.count)
+        slowReaders.remove(socket.id)
+        crowd.shrink(to: count)
         stopIfDone()
     }
 
-    func stopIfDone() { if isEnding, sessions.isEmpty, headerReaders.isEmpty { end() } }
+    func stopIfDone() { if isEnding, count == 0, headerReaders.isEmpty { end() } }
 }
 
 /// The value of the Date field, rendered once a second.

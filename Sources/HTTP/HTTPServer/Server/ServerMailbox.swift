@@ -64,7 +64,7 @@ final class HostedServers: LoopGuest {
     func loopEnds() {
         for server in exchange(&servers, with: []) {
             server.stopAccepting()
-            for session in server.sessions.values { session.close() }
+            for connection in server.all { connection.close(.stopped) }
         }
     }
 }

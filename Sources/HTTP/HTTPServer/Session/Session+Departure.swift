@@ -17,6 +17,12 @@ extension Session {
             || pending?.endsWithClient == true
     }
 
+    /// Whether the handler gets the rest of a body that its client has sent before it left.
+    var finishesBody: Bool {
+        exchange?.listener?.outlivesClient == true && connection.isTakingPieces
+            && !connection.isUpgraded
+    }
+
     /// Keeps the action of a response until the client has the response.
     ///
     /// Runs the action now if the client has closed its sending side: it may still read the
@@ -45,7 +51,7 @@ extension Session {
 
     private var isAcknowledged: Bool {
         do throws(Errno) {
-            return try socket.everythingIsAcknowledged()
+            return try socket.stream.everythingIsAcknowledged()
         } catch {
             // The client answered the response with a reset.
             return false

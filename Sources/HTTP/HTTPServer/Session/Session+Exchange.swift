@@ -5,7 +5,7 @@ import HTTP1
 import Reactor
 
 /// Requests whose handler gets the body while it arrives.
-extension Session {
+extension Session: ExchangeOwner {
     func begin(_ reply: consuming StreamedReply, _ note: RequestNote) -> ServerEffect {
         switch consume reply {
         case .now(let response):
@@ -13,26 +13,30 @@ extension Session {
         case .open(let timeout, let receive):
             return begin(.attach(timeout: timeout, ClosureListener(receive)), note)
         case .attach(let timeout, let listener):
-            let exchange = ActiveExchange(of: self, listener, note, timeout: timeout)
+            let exchange = ActiveExchange(of: self, on: server, listener, note, timeout: timeout)
             self.exchange = exchange
             listener.begin(with: exchange)
             return .wait
         }
     }
 
-    /// Carries out what the handler of request `number` asks for, unless that exchange has ended.
     func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {
         guard let exchange, number == requestNumber else { return }
-        perform(actions, of: exchange)
+        perform(actions.map { (exchange, $0) }[...], of: exchange)
     }
 
-    func perform(_ actions: some Sequence<StreamedExchange.Action>, of exchange: ActiveExchange) {
+    var takesDirectContent: Bool { !socket.isSecure && connection.takesDirectContent }
+    var directSocket: Int32? {
+        takesDirectContent && connection.unsentCount == 0 ? socket.number : nil
+    }
+
+    func perform(_ entries: ArraySlice<ActionQueue.Entry>, of exchange: ActiveExchange) {
         guard !isClosed, exchange === self.exchange else { return }
         connection.borrow(from: &server.buffers)
         exchange.progress(at: now)
         var effect = ServerEffect.wait
-        for action in actions {
-            effect = apply(action, exchange)
+        for index in entries.indices {
+            effect = apply(entries[index].action, exchange)
             guard !isClosed else { return }
             if self.exchange == nil { break }
         }
@@ -70,6 +74,7 @@ extension Session {
             count(head.status, bytes: 0, exchange.note)
             connection.upgrade(serverResponse(head, exchange.note), at: now)
             resetIfKilled()
+            socket.stream.keepAlive()
             exchange.upgrade(idle: idle, at: now)
         case .fail:
             return breakOff(exchange)
@@ -88,7 +93,9 @@ extension Session {
         var response = serverResponse(head, exchange.note)
         response.isProxied = true
         // A client that does not read must not hold megabytes of the system's memory.
-        if length ?? .max > Splicer.mostBytes { socket.limitUnsent() }
+        if length ?? .max > Splicer.mostBytes { socket.stream.limitUnsent() }
+        // Nothing else would end a silent stream whose client has vanished.
+        if length == nil { socket.stream.keepAlive() }
         let effect = connection.stream(response, length: length, at: now)
         resetIfKilled()
         // A response without content is complete.
@@ -99,7 +106,7 @@ extension Session {
     /// Closes the connection, because the response cannot be completed.
     private func breakOff(_ exchange: ActiveExchange) -> ServerEffect {
         guard exchange.hasBegun else {
-            close()
+            close(.stopped)
             return .wait
         }
         self.exchange = nil
@@ -127,11 +134,17 @@ extension Session {
                 exchange.receive(.end(trailers: trailers))
             case .failed(let fault):
                 guard exchange.hasBegun else { return .refuse(fault) }
-                exchange.receive(.left)
+                exchange.leave(.malformed)
                 return breakOff(exchange)
             }
         }
         return .wait
+    }
+
+    /// Passes on what has arrived of the body without waiting for room, because the client is gone.
+    func deliverRest() {
+        connection.want(.max, at: now)
+        _ = deliverBody()
     }
 
     /// Takes a large body past the connection's buffer; returns whether there was some.
@@ -142,7 +155,7 @@ extension Session {
     /// Moves content from the socket straight to the listener's; returns whether there was some.
     private func passBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
         let ahead: Int = connection.contentAhead
-        guard ahead >= Splicer.leastBytes, !isSecure, let listener = exchange.listener,
+        guard ahead >= Splicer.leastBytes, !socket.isSecure, let listener = exchange.listener,
             let sink = listener.directSocket,
             let move = try Splicer.of(server.loop)?.move(
                 from: socket.number,
@@ -162,7 +175,7 @@ extension Session {
     private func readBody(of exchange: ActiveExchange) throws(Errno) -> Bool {
         // A piece of this size is one frame if it goes on to another node.
         let most: Int = min(connection.contentAhead, ProxyFrameSender.largestPiece)
-        guard most >= Splicer.leastBytes, let content = try Array(upTo: most, readBy: readSocket),
+        guard most >= Splicer.leastBytes, let content = try Array(upTo: most, readBy: socket.read),
             !content.isEmpty
         else { return false }
         server.requestCounter.received(content.count)
@@ -183,16 +196,10 @@ extension Session {
     }
 
     /// Ends the exchange, because the client has disconnected or its body is malformed.
-    func forgetExchange() {
+    func forgetExchange(_ departure: Departure) {
         guard let exchange else { return }
-        if !exchange.hasBegun { countDeparture(exchange.note) }
-        exchange.receive(.left)
+        if !exchange.hasBegun { server.countDeparture(exchange.note) }
+        exchange.leave(departure)
         self.exchange = nil
-    }
-
-    func checkExchangeDeadline() {
-        guard let exchange, let deadline = exchange.deadline, deadline <= now else { return }
-        exchange.deadline = nil
-        exchange.receive(.overdue)
     }
 }

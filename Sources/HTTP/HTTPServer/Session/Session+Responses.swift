@@ -2,7 +2,6 @@
 
 import Determinism
 import HTTP1
-import Logging
 import Reactor
 
 /// Sends and counts responses.
@@ -20,36 +19,11 @@ extension Session {
     }
 
     func serverResponse(_ response: Response, _ note: RequestNote) -> ServerResponse {
-        var fields = response.fields
-        note.fieldChange?(&fields)
-        return ServerResponse(
-            response.status,
-            fields: fields,
-            body: response.body,
-            requestID: note.id,
-            date: server.date
-        )
+        server.response(response, note)
     }
 
-    /// Counts and logs a response.
     func count(_ status: HTTPStatus, bytes: Int, _ note: RequestNote) {
-        server.counters.add(status)
-        if let measured = note.measured {
-            server.requestCounter.end(measured, status, at: MonotonicClock.now)
-        }
-        note.log?.write(
-            status,
-            bytes: bytes,
-            id: note.id,
-            peer: socket.peer.peerName,
-            to: server.context.logger
-        )
-    }
-
-    /// Counts a request whose client has disconnected before the response.
-    func countDeparture(_ note: RequestNote?) {
-        guard let measured = note?.measured else { return }
-        server.requestCounter.abandon(measured)
+        server.count(status, bytes: bytes, note, to: socket)
     }
 
     /// Counts, once each, the limits that have taken effect without a response.
@@ -116,8 +90,10 @@ extension Session {
     /// refusal would claim that nothing was done. So its connection closes.
     func endRefusedRequest() {
         let request = pending?.note.request ?? stream?.request ?? exchange?.note.request
-        guard !isClosed, let refusal = request?.refusal(by: server.router) else { return }
-        guard let pending, pending.topic != nil else { return close() }
+        guard !isClosed, let refusal = request?.refusal(by: server.router, of: socket.peer) else {
+            return
+        }
+        guard let pending, pending.topic != nil else { return close(.excluded) }
         answer(pending, with: refusal)
     }
 }
@@ -242,82 +218,4 @@ extension Session {
         self.stream = nil
         server.stopWaiting(self, on: stream.response.topic, isStream: true)
     }
-}
-
-/// The data of a request that its response needs.
-struct RequestNote {
-    /// The `X-Request-Id` of the response.
-    let id: String
-    /// `nil` unless requests are logged.
-    var log: RequestLog?
-    /// `nil` for a refused connection, which has no request.
-    var measured: RequestCounter.Measured?
-    /// `nil` for a refused connection, and for a malformed request.
-    var request: RoutedRequest?
-
-    /// See `Router.fieldChange`.
-    var fieldChange: Router.FieldChange? { request?.fieldChange }
-}
-
-/// Logs one request at level debug.
-///
-/// The line has neither the query nor fields, because they may hold secrets.
-final class RequestLog {
-    private let head: RequestHead
-    private let began: Instant
-
-    init(_ head: RequestHead) {
-        self.head = head
-        began = MonotonicClock.now
-    }
-
-    func write(_ status: HTTPStatus, bytes: Int, id: String, peer: String, to logger: Logger) {
-        let (seconds, attoseconds) = (MonotonicClock.now - began).components
-        let microseconds = seconds * 1_000_000 + attoseconds / 1_000_000_000_000
-        logger.debug(
-            "request",
-            metadata: [
-                "id": "\(id)", "peer": "\(peer)", "method": "\(head.method.name)",
-                "path": "\(head.path)", "status": "\(status.code)", "bytes": "\(bytes)",
-                "us": "\(microseconds)",
-            ]
-        )
-    }
-}
-
-/// Generates request IDs of 15 characters: eight random ones for the loop, and a counter.
-final class RequestIDGenerator {
-    private var count: UInt64 = 0
-    /// The last ID.
-    private var text: [UInt8] = Array(repeating: alphabet[0], count: 15)
-
-    init(seed: UInt64) {
-        var random = SplitMix64(seed: seed)
-        write(random.next(), at: 0..<8)
-    }
-
-    func next() -> String {
-        count &+= 1
-        // Only the last digit changes, unless there is a carry.
-        write(count, at: count & 31 == 0 ? 8..<15 : 14..<15)
-        return String(decoding: text, as: UTF8.self)
-    }
-
-    /// The client's ID, if it has 1 to 128 visible ASCII characters.
-    static func accepted(_ id: String?) -> String? {
-        guard let id, (1...128).contains(id.utf8.count),
-            id.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
-        else { return nil }
-        return id
-    }
-
-    private func write(_ number: UInt64, at indices: Range<Int>) {
-        var rest = number
-        for index in indices.reversed() {
-            text[index] = Self.alphabet[Int(rest & 31)]
-            rest >>= 5
-        }
-    }
-
-    private static let alphabet: [UInt8] = Array("0123456789abcdefghjkmnpqrstvwxyz".utf8)
 }

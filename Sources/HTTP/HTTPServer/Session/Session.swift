@@ -2,15 +2,15 @@
 
 import Determinism
 import HTTP1
-import Logging
 import Reactor
+import TLS
 
-/// One connection of the server: its socket, its HTTP state, and its current request.
-///
-/// `SecureSession` replaces what touches the socket.
-class Session: ReadinessHandler, DeadlineHandler {
-    let id: SessionID
-    let socket: StreamSocket
+/// One connection of the server with HTTP/1.1: its state, and its current request.
+final class Session: ServedConnection, DeadlineHandler {
+    /// Most pipelined requests in one turn, so that one client does not hold up the others.
+    private static let requestsPerTurn: Int = 16
+
+    let socket: ClientSocket
     /// The loop, which keeps the session until it is closed.
     let server: ServerLoop
     // Only debug builds check that accesses do not overlap. With `ServerLoop.buffers`, that saves
@@ -29,38 +29,23 @@ class Session: ReadinessHandler, DeadlineHandler {
     var exchange: ActiveExchange? { didSet { oldValue?.detach() } }
     /// `Response.whenLost` of the responses that the client may not have yet.
     var undelivered: [@Sendable () -> Void] = []
-    var timer: (id: TimerID, instant: Instant)?
     // The flags stand together: between other properties, each would take eight bytes.
-    /// Whether the connection was accepted only to refuse it with a response.
-    let isTurnedAway: Bool
-    private var isReading = true
-    private var isWriting = false
     /// Whether the session is in the `WakeQueue`.
     var isInRound = false
-    private var hasShutDown = false
-    /// Whether the last read may have left bytes in the socket.
-    private var mayHaveLeft = false
     /// Whether it has been counted that pipelined requests wait now.
     var isHeldBack = false
     /// Whether the limit that closes the connection has been counted.
     var isEndCounted = false
     private(set) var isClosed = false
 
-    init(
-        _ id: SessionID,
-        _ socket: consuming StreamSocket,
-        server: ServerLoop,
-        isTurnedAway: Bool
-    ) throws(Errno) {
-        self.id = id
-        self.isTurnedAway = isTurnedAway
+    init(_ socket: ClientSocket, server: ServerLoop) {
         self.socket = socket
         self.server = server
         connection = ServerConnection(limits: server.limits, at: server.loop.now)
-        try server.loop.register(self.socket.number, for: [.read, .onChange], handler: self)
+        connection.closesAfterResponse = server.closesAfterResponsesSince != nil
     }
 
-    var address: SocketAddress { socket.peer }
+    var id: SessionID { socket.id }
 
     /// Begins a new connection, and refuses it if there is a `refusal`.
     func begin(_ refusal: ServerProblem?) {
@@ -78,12 +63,14 @@ class Session: ReadinessHandler, DeadlineHandler {
         let canRead = readiness.rawValue & Readiness.read.rawValue != 0
         let hasEnded = readiness.rawValue & Readiness.ended.rawValue != 0
         let hasHungUp = readiness.rawValue & Readiness.hangUp.rawValue != 0
-        if isReading, canRead || hasEnded || hasHungUp {
+        if socket.isReading, canRead || hasEnded || hasHungUp {
             read(untilEnd: hasEnded || hasHungUp)
-        } else if hasHungUp || (hasEnded && endsWithClient) {
-            // Both directions have ended, which epoll would report in each turn. Or the end follows
-            // pipelined bytes that would only be read after the response.
-            close()
+        } else if hasHungUp {
+            // Both directions have ended, which epoll would report in each turn.
+            closeBroken()
+        } else if hasEnded, endsWithClient, !finishesBody {
+            // The end follows pipelined bytes that would only be read after the response.
+            close(.closed)
         } else {
             connection.borrow(from: &server.buffers)
             pump(.wait)
@@ -94,62 +81,65 @@ class Session: ReadinessHandler, DeadlineHandler {
     // MARK: The end
 
     /// Has the system reset the connection if the process is killed during the response.
-    func resetIfKilled() { if connection.closeWouldHideLoss { socket.resetAtClose() } }
+    func resetIfKilled() { if connection.closeWouldHideLoss { socket.stream.resetAtClose() } }
 
-    func close() {
+    func close(_ departure: Departure) {
         guard !isClosed else { return }
         isClosed = true
-        if connection.endsWithClose { socket.resetAtClose(connection.closeWouldHideLoss) }
+        if connection.endsWithClose { socket.stream.resetAtClose(connection.closeWouldHideLoss) }
+        socket.close(isOrderly: !connection.closeWouldHideLoss)
         takeBack(isReset: true)
+        if finishesBody { deliverRest() }
         count(connection.endTurn(&server.buffers))
-        countDeparture(pending?.note)
-        forgetExchange()
+        server.countDeparture(pending?.note)
+        forgetExchange(departure)
         forgetPending(hasGone: true)
         forgetStream()
-        if let timer { server.loop.cancel(timer.id) }
-        timer = nil
-        server.loop.deregister(socket.number)
-        server.remove(self)
+        server.remove(socket)
     }
+
+    private func closeBroken() { close(Departure(socket.stream.pendingError())) }
 
     // MARK: Bytes
 
     var now: Instant { server.loop.now }
 
-    /// Reads once, so that a busy client does not hold up the others.
-    ///
-    /// The loop reports new bytes once (`Interest.onChange`). If this read may leave some behind,
-    /// because the buffer is full or the end of the stream follows, `watch` asks for a new report.
+    /// `untilEnd` says that the end of the stream follows the bytes in the socket.
     private func read(untilEnd: Bool) {
         let buffer = server.readBuffer
         do throws(Errno) {
             if let exchange, try takeBody(of: exchange) {
-                mayHaveLeft = true
-                connection.borrow(from: &server.buffers)
-                return pump(.wait)
-            }
-            switch try readSocket(into: buffer) {
-            case .wouldBlock:
-                mayHaveLeft = untilEnd
+                socket.mayHaveLeft = true
                 connection.borrow(from: &server.buffers)
                 pump(.wait)
-            case .bytes(0):
-                takeBack(isReset: false)
-                guard !endsWithClient else { return close() }
-                connection.borrow(from: &server.buffers)
-                pump(connection.receiveEnd(at: now))
-            case .bytes(let count):
-                server.requestCounter.received(count)
-                mayHaveLeft = untilEnd || mayHaveLeftBytes(after: count, of: buffer.count)
-                receive(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+            } else {
+                switch try socket.read(into: buffer) {
+                case .wouldBlock:
+                    connection.borrow(from: &server.buffers)
+                    pump(.wait)
+                case .bytes(0): return receiveEnd()
+                case .bytes(let count):
+                    server.requestCounter.received(count)
+                    receive(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+                }
             }
         } catch {
-            close()
+            return close(Departure(error))
         }
+        if untilEnd { socket.mayHaveLeft = true }
+        if !isClosed, socket.tls?.hasEnded == true { receiveEnd() }
+    }
+
+    private func receiveEnd() {
+        takeBack(isReset: false)
+        guard !endsWithClient else { return close(.closed) }
+        connection.borrow(from: &server.buffers)
+        pump(connection.receiveEnd(at: now))
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer) {
-        guard let known = recentHead(of: bytes) else {
+        // A head that was admitted for one certificate may be refused to another.
+        guard socket.certificate == nil, let known = server.recentHead(of: bytes) else {
             connection.borrow(from: &server.buffers)
             return pump(connection.receive(bytes, at: now))
         }
@@ -175,10 +165,13 @@ class Session: ReadinessHandler, DeadlineHandler {
             if exchange != nil { answer(deliverBody(), nil) }
             switch connection.write(at: now, { write($0, $1) }) {
             case .nothing: return
-            case .all(let next): effect = next
+            case .all(.wait): effect = .wait
+            case .all(let next):
+                server.postpone(next, of: self)
+                effect = .wait
             // The loop reports when the socket is writable again.
             case .full: return reportTaken()
-            case .failed: return close()
+            case .failed: return closeBroken()
             }
             if exchange != nil { reportTaken() }
         }
@@ -186,83 +179,43 @@ class Session: ReadinessHandler, DeadlineHandler {
 
     /// - Returns: the number of written bytes; `nil` if the socket is broken.
     private func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int? {
-        switch try? writeSocket(first, second) {
-        case .bytes(let count):
-            server.requestCounter.sent(count)
-            return count
-        case .wouldBlock:
-            return 0
-        case nil:
-            return nil
-        }
+        let count: Int? = socket.write(first, second)
+        server.requestCounter.sent(count ?? 0)
+        return count
+    }
+
+    /// Goes on with a request that was postponed.
+    func resume(_ effect: ServerEffect) {
+        guard !isClosed else { return }
+        connection.borrow(from: &server.buffers)
+        pump(effect)
+        endTurn()
     }
 
     /// Ends the turn: closes, watches the socket and sets the timer as `connection` demands.
     func endTurn() {
         guard !isClosed else { return }
         // A pipelined request began to wait after the client had closed its side.
-        if connection.peerHasEnded, endsWithClient { return close() }
+        if connection.peerHasEnded, endsWithClient { return close(.closed) }
         let state = connection.endTurn(&server.buffers)
         count(state)
-        if state.demand.ending == .both { return close() }
+        if state.demand.ending == .both { return close(Departure(state, of: connection)) }
         do throws(Errno) {
-            if state.demand.ending == .sending, !hasShutDown {
-                hasShutDown = true
-                try endWriting()
-            }
-            try watch(reads: state.demand.reads, writes: state.demand.writes)
+            if state.demand.ending == .sending { try socket.endWriting() }
+            try socket.watch(reads: state.demand.reads, writes: state.demand.writes)
         } catch {
-            return close()
+            return close(Departure(error))
         }
         arm(state.deadline)
-        if state.demand.writes || !server.slowReaders.isEmpty { evictSlowReaders() }
+        if state.demand.writes || !server.slowReaders.isEmpty {
+            server.note(held: connection.ownUnsentCount, for: id, lastWrite: connection.lastWrite)
+        }
     }
-
-    func watch(reads: Bool, writes: Bool) throws(Errno) {
-        guard reads != isReading || writes != isWriting || mayHaveLeft else { return }
-        isReading = reads
-        isWriting = writes
-        mayHaveLeft = false
-        var interest: Interest = []
-        if isReading { interest.insert(.read) }
-        // Without `onChange`, a writable socket is reported until `isWriting` ends.
-        interest.insert(isWriting ? .write : .onChange)
-        try server.loop.modify(socket.number, for: interest)
-    }
-
-    // MARK: The socket
-
-    func readSocket(
-        into buffer: UnsafeMutableRawBufferPointer
-    ) throws(Errno) -> TransferResult {
-        try socket.read(into: buffer)
-    }
-
-    /// Whether the last read, of `count` bytes, may have left some in the socket.
-    func mayHaveLeftBytes(after count: Int, of room: Int) -> Bool { count == room }
-
-    func writeSocket(
-        _ first: UnsafeRawBufferPointer,
-        _ second: UnsafeRawBufferPointer
-    ) throws(Errno) -> TransferResult {
-        try socket.write(first, second)
-    }
-
-    func endWriting() throws(Errno) { try socket.shutdownWriting() }
 
     // MARK: Requests
 
-    func recentHead(of bytes: UnsafeRawBufferPointer) -> RoutedRequest? {
-        server.recentHead(of: bytes)
-    }
-
-    func route(_ head: RequestHead) -> RoutedRequest { server.dispatch(head) }
-
-    /// Whether the client uses TLS.
-    var isSecure: Bool { false }
-
-    /// Judges the current request again, because the rules of admission have changed.
     func readmit() {
+        guard !socket.isSecure || server.trusts(socket) else { return close(.excluded) }
         // A request whose body is arriving is routed again when the body is complete.
         dispatch = nil
         endRefusedRequest()
@@ -271,7 +224,7 @@ class Session: ReadinessHandler, DeadlineHandler {
     /// Handles requests until `connection` has none, or a response has to wait.
     private func answer(_ first: consuming ServerEffect, _ known: RoutedRequest?) {
         var effect = first
-        while true {
+        for _ in 0..<Self.requestsPerTurn {
             switch consume effect {
             case .wait:
                 return
@@ -283,6 +236,7 @@ class Session: ReadinessHandler, DeadlineHandler {
                 effect = refuse(fault)
             }
         }
+        if effect != .wait { server.postpone(effect, of: self) }
     }
 
     private func dispatch(_ head: RequestHead, _ known: RoutedRequest?) -> RoutedRequest {
@@ -290,7 +244,7 @@ class Session: ReadinessHandler, DeadlineHandler {
         if decided != nil { self.dispatch = nil }
         if let known, known.head === head { return known }
         if let decided, decided.head === head { return decided }
-        return route(head)
+        return server.dispatch(head, from: socket)
     }
 
     /// Has the body of a request read, unless its head is refused.
@@ -330,19 +284,13 @@ class Session: ReadinessHandler, DeadlineHandler {
         _ body: [UInt8],
         _ note: RequestNote
     ) -> Request {
-        Request(dispatch, body: body, id: note.id, from: socket.peer, isSecure: isSecure)
+        Request(dispatch, body: body, id: note.id, from: socket.peer, isSecure: socket.isSecure)
     }
 
     private func begin(_ dispatch: RoutedRequest) -> RequestNote {
         requestNumber += 1
         forgetDelivered()
-        server.counters.requests.increment()
-        return RequestNote(
-            id: dispatch.requestID ?? server.requestIDs.next(),
-            log: server.logsRequests ? RequestLog(dispatch.head) : nil,
-            measured: server.requestCounter.begin(dispatch.route, dispatch.head.method, at: now),
-            request: dispatch
-        )
+        return server.begin(dispatch)
     }
 
     private func follow(_ reply: consuming Reply, _ note: RequestNote) -> ServerEffect {
@@ -369,21 +317,10 @@ class Session: ReadinessHandler, DeadlineHandler {
     }
 
     private func refuse(_ fault: HTTPFault) -> ServerEffect {
-        forgetExchange()
+        forgetExchange(fault == .timeout ? .stalled : .malformed)
         requestNumber += 1
         dispatch = nil
-        server.counters.count { statistics in
-            statistics.faults[fault.reason, default: 0] += 1
-            if fault == .timeout { statistics.timeouts += 1 }
-        }
-        server.context.logger.debug(
-            "refused a malformed request",
-            metadata: ["peer": "\(socket.peer.peerName)", "reason": "\(fault.reason)"]
-        )
-        let note = RequestNote(
-            id: server.requestIDs.next(),
-            measured: server.requestCounter.begin(Router.malformed, nil, at: now)
-        )
+        let note: RequestNote = server.begin(refusing: fault, of: socket.peer)
         return respond(server.router.problem(ServerProblem(fault)), note)
     }
 
@@ -394,4 +331,13 @@ class Session: ReadinessHandler, DeadlineHandler {
     }
 
     func deadlineHasCome() { endWhatIsOverdue() }
+}
+
+extension Departure {
+    /// Why a connection demands its close.
+    fileprivate init(_ state: ConnectionState, of connection: borrowing ServerConnection) {
+        self =
+            state.silentClose == .writeStall
+            ? .notReading : connection.peerHasEnded ? .closed : .stalled
+    }
 }

@@ -135,7 +135,7 @@ struct Configuration: Sendable {
                 guard entry.texts.allSatisfy(\.isWhole) else { throw .notUTF8 }
                 try setting.read(entry.texts, &self)
             } catch {
-                throw StartFailure(error, at: entry.origin)
+                throw StartFailure(error, at: entry.origin(of: error.item))
             }
         }
         try prepareTLS()

@@ -32,6 +32,20 @@ struct ConfigurationFile {
             let name = key.text ?? ""
             let place = "\(path):\(key.line)"
             guard let setting = Setting.named(name) else { continue }
+            let origin = Origin.line(key.line, file: path, name)
+            if name == SiteRuleText.setting, case .mapping(let sites) = value.content,
+                let rules = SiteRuleText.texts(of: sites)
+            {
+                let origins: [Origin] = rules.map { .line($0.line, file: path, name) }
+                if !rules.isEmpty {
+                    entries[name] = .init(
+                        texts: rules.map(\.text),
+                        origin: origin,
+                        origins: origins
+                    )
+                }
+                continue
+            }
             guard let texts = Self.texts(value, for: setting) else {
                 throw .configuration(
                     quoting: "\(place): \(name) must be \(Self.shape(of: setting))"
@@ -39,7 +53,6 @@ struct ConfigurationFile {
                 )
             }
             guard !texts.isEmpty else { continue }
-            let origin = Origin.line(key.line, file: path, name)
             entries[name] = GivenSettings.Entry(texts: texts, origin: origin)
         }
     }
@@ -121,6 +134,7 @@ extension ConfigurationFile {
             return "lines like \"NAME: [MEMBER, MEMBER]\""
         }
         if setting.name == "publish" { return "lines like \"HOST: SERVICE\"" }
+        if setting.name == SiteRuleText.setting { return "lines like \"HOST: {max-body: 100MB}\"" }
         if setting.name == "meta" { return "keys with a value each" }
         return setting.form == .list ? "one value or a list of values" : "one value"
     }
@@ -162,6 +176,7 @@ extension ConfigurationFile {
     /// tag or a path.
     private static func items(_ text: String, of setting: Setting) -> [String] {
         if setting.name == ServiceRuleText.setting { return ServiceRuleText.split(text) }
+        if setting.name == SiteRuleText.setting { return SiteRuleText.split(text) }
         let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {
@@ -207,5 +222,5 @@ extension ConfigurationFile {
 
 extension YAMLNode {
     /// The text of a scalar, which is empty for null.
-    fileprivate var value: String? { isVoid ? "" : text }
+    var value: String? { isVoid ? "" : text }
 }

@@ -10,6 +10,12 @@ struct GivenSettings: Sendable {
         /// At least one text; more than one only for a list.
         var texts: [String]
         var origin: Origin
+        /// The origin of each text; empty if all have `origin`.
+        var origins: [Origin] = []
+
+        func origin(of item: Int?) -> Origin {
+            item.flatMap { origins.dropFirst($0).first } ?? origin
+        }
     }
 
     /// Another name of `PINGD_JOIN`, from the original example of this protocol.
@@ -43,8 +49,11 @@ struct GivenSettings: Sendable {
                 entries[name] = Entry(texts: texts, origin: .flag(name))
             } else if let text = environment[setting.variable] {
                 let items: [String] =
-                    name == ServiceRuleText.setting
-                    ? ServiceRuleText.split(text) : text.parts(separatedBy: ",")
+                    switch name {
+                    case ServiceRuleText.setting: ServiceRuleText.split(text)
+                    case SiteRuleText.setting: SiteRuleText.split(text)
+                    default: text.parts(separatedBy: ",")
+                    }
                 entries[name] = Entry(
                     texts: setting.form == .list ? items.map(\.trimmed) : [text],
                     origin: .variable(setting.variable)

@@ -29,6 +29,11 @@ enum PublicSettingGroup: SettingGroup {
                 "Redirect a host to another, with the same path and query: "
                     + "www.example.com=example.com; repeatable."
             ),
+        Setting(SiteRuleText.setting, \.published.rules, rules).reloadable
+            .help(
+                "A rule for a published host, or a path of it: \"example.com/git timeout=10m\"; repeatable. "
+                    + "The keys are allow, buffer, compress, header, max-body, password-file and timeout."
+            ),
         Setting("public-page", \.published.pages, .list("status=path", SiteOptions.pages))
             .reloadable
             .help(
@@ -99,7 +104,16 @@ enum PublicSettingGroup: SettingGroup {
                 "Room in TMPDIR or /var/tmp for slow uploads and downloads, so that they occupy "
                     + "no worker of the application. 0: stream them. (default: 4GiB)"
             ),
+        Setting("no-public-http2", \.published.offersHTTP2, .off).reloadable
+            .help("Offer visitors over TLS only HTTP/1.1."),
     ]
+
+    private static let rules = SettingKind<[SitePlace: SiteRule]>(
+        form: .list,
+        valueName: "rule",
+        read: SiteRuleText.rules,
+        text: { _ in "" }
+    )
 
     private static let listeners = SettingKind<[PublicListenAddress]>(
         form: .list,
@@ -139,16 +153,10 @@ enum PublicSettingGroup: SettingGroup {
     private static func proxies(_ texts: [String]) throws(SettingError) -> TrustedProxies {
         var proxies = TrustedProxies()
         for text in try PlainText.items(texts) {
-            let single: String = text + (text.contains(":") ? "/128" : "/32")
-            if let network = NetworkPrefix(cidr: text) ?? NetworkPrefix(cidr: single) {
-                proxies.networks.append(network)
-            } else if text == "unix" {
+            if text == "unix" {
                 proxies.includesUnix = true
             } else {
-                throw SettingError(
-                    "\(text.quoted) is not a network",
-                    nextStep: "write it like 10.0.0.0/24"
-                )
+                proxies.networks.append(try SiteRuleText.network(text))
             }
         }
         return proxies

@@ -9,6 +9,8 @@ struct SettingError: Error, Equatable {
     let text: FailureText
     /// Whether the file or socket that the value names is wrong, not the value.
     let isOfTarget: Bool
+    /// The index of the wrong text, if the file has the setting's texts on lines of their own.
+    private(set) var item: Int?
 
     init(_ text: FailureText, ofTarget: Bool = false) {
         self.text = text
@@ -22,6 +24,12 @@ struct SettingError: Error, Equatable {
     /// Passes on the sentence of another error, which contains the next step.
     init(quoting sentence: String, ofTarget: Bool = false) {
         self.init(FailureText(quoting: sentence), ofTarget: ofTarget)
+    }
+
+    func about(item: Int) -> SettingError {
+        var error: SettingError = self
+        error.item = item
+        return error
     }
 
     var sentence: String { text.sentence }

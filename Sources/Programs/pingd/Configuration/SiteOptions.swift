@@ -91,10 +91,24 @@ enum SiteOptions {
     }
 
     private static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
+        let bytes: [UInt8] = try text(at: path, limitBytes: ErrorPages.Page.limit, of: "page")
+        guard !bytes.isEmpty else {
+            throw SettingError(
+                "\(path) is empty",
+                nextStep: "write the page into it",
+                ofTarget: true
+            )
+        }
+        return ErrorPages.Page(bytes, path: path)
+    }
+
+    /// Reads a file of text as UTF-8; `kind` is what an error calls it.
+    static func text(at path: String, limitBytes limit: Int, of kind: String) throws(SettingError)
+        -> [UInt8]
+    {
         func refusal(_ problem: String, nextStep: String) -> SettingError {
             SettingError(problem, nextStep: nextStep, ofTarget: true)
         }
-        let limit: Int = ErrorPages.Page.limit
         let bytes: [UInt8]
         do {
             bytes = SavedText.utf8(try InputFile.read(path, limitBytes: limit))
@@ -105,17 +119,14 @@ enum SiteOptions {
             case .tooLarge:
                 throw refusal(
                     "\(path) is larger than \(limit / 1_024) KiB",
-                    nextStep: "use a smaller page"
+                    nextStep: "use a smaller \(kind)"
                 )
             }
-        }
-        guard !bytes.isEmpty else {
-            throw refusal("\(path) is empty", nextStep: "write the page into it")
         }
         if let line = SavedText.invalidLine(bytes) {
             throw refusal("\(path):\(line): not UTF-8", nextStep: "save the file in UTF-8")
         }
-        return ErrorPages.Page(bytes, path: path)
+        return bytes
     }
 }
 

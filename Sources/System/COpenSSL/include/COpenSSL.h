@@ -198,6 +198,12 @@ copenssl_stream *_Nullable copenssl_accept(copenssl_context context, int socket,
 copenssl_stream *_Nullable copenssl_connect(copenssl_context context, int socket,
                                             const char *host);
 void copenssl_stream_free(copenssl_stream *stream);
+/// Lets the client of a server's end choose HTTP/2; call it before the handshake.
+void copenssl_offer_http2(copenssl_stream *stream);
+/// Whether the handshake has chosen HTTP/2.
+int copenssl_speaks_http2(const copenssl_stream *stream);
+/// Whether a read has met the peer's closure alert, perhaps behind the bytes that it returned.
+int copenssl_has_ended(const copenssl_stream *stream);
 
 typedef enum {
     COPENSSL_DONE,

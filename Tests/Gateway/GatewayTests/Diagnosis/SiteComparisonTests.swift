@@ -24,6 +24,18 @@ import Testing
         ("site a.b.test web -\ntls a.b.test", "site a.b.test web -\ntls *.b.test", nil),
         ("site a.test web -\ntls a.test", "site a.test web -", nil),
         ("site a.test web -", "site a.test old -", nil),
+        (
+            "policy a.test allow=1\nsite a.test web -", "site a.test web -",
+            "differ in allow for a.test"
+        ),
+        (
+            "site a.test web -", "policy a.test/x timeout=1\nsite a.test web -",
+            "timeout for a.test/x"
+        ),
+        (
+            "policy a.test allow=1\nsite a.test web -", "policy a.test allow=1\nsite a.test old -",
+            nil
+        ),
         ("site a.test web cookie", "site b.test web -", nil),
         ("site *.b.test web cookie\nsite a.b.test api -", "site a.b.test api -", nil),
     ])

@@ -4,13 +4,25 @@ import Determinism
 import HTTP1
 import Reactor
 
+/// Carries out the actions of an `ActiveExchange`: a connection of HTTP/1.1, or a stream of HTTP/2.
+protocol ExchangeOwner: AnyObject {
+    func perform(_ entries: ArraySlice<ActionQueue.Entry>, of exchange: ActiveExchange)
+    /// See `StreamedClient`.
+    var takesDirectContent: Bool { get }
+    var directSocket: Int32? { get }
+}
+
 /// The state of a request whose handler gets the body while it arrives.
 final class ActiveExchange: StreamedClient {
     let note: RequestNote
     let loop: EventLoop
-    /// `nil` once the session is done with the request; the listener refers to this object.
+    /// `nil` once the owner is done with the request; the listener refers to this object.
     private(set) var listener: (any StreamedListener)?
-    fileprivate private(set) var session: Session?
+    fileprivate private(set) var owner: (any ExchangeOwner)?
+    private let actions: ActionQueue
+    private(set) var departure: Departure?
+    /// Counts the request against its limits for as long as the listener works for it.
+    var permit: StreamPermit?
     private var timeout: Duration
     private var isUpgraded: Bool = false
     /// The time of the next `overdue`; `nil` once a response over HTTP has begun.
@@ -22,25 +34,38 @@ final class ActiveExchange: StreamedClient {
     var unsent: Int = 0
 
     init(
-        of session: Session,
+        of owner: any ExchangeOwner,
+        on server: ServerLoop,
         _ listener: any StreamedListener,
         _ note: RequestNote,
         timeout: Duration
     ) {
-        self.session = session
+        self.owner = owner
+        actions = server.actions
         self.listener = listener
         self.note = note
         self.timeout = timeout
-        loop = session.server.loop
+        loop = server.loop
         deadline = loop.now + timeout
     }
 
     func receive(_ event: StreamedEvent) { listener?.receive(event) }
 
-    /// Ends the events, and lets go of the session, whose socket closes with its last reference.
+    func leave(_ departure: Departure) {
+        self.departure = departure
+        receive(.left)
+    }
+
+    func checkDeadline(at now: Instant) {
+        guard let deadline, deadline <= now else { return }
+        self.deadline = nil
+        receive(.overdue)
+    }
+
+    /// Ends the events, and lets go of the owner, whose socket closes with its last reference.
     func detach() {
         listener = nil
-        session = nil
+        owner = nil
     }
 
     func progress(at now: Instant) {
@@ -59,26 +84,18 @@ final class ActiveExchange: StreamedClient {
     // MARK: StreamedClient
 
     func perform(_ action: StreamedExchange.Action) {
-        session?.server.actions.add(action, of: self)
+        if owner != nil { actions.add(action, of: self) }
     }
 
-    func flush() { session?.server.actions.carryOut() }
+    func flush() { if owner != nil { actions.carryOut() } }
 
-    var takesDirectContent: Bool {
-        session.map { !$0.isSecure && $0.connection.takesDirectContent } ?? false
-    }
-
-    var directSocket: Int32? {
-        guard takesDirectContent, let session, session.connection.unsentCount == 0,
-            session.server.actions.isEmpty
-        else { return nil }
-        return session.socket.number
-    }
+    var takesDirectContent: Bool { owner?.takesDirectContent == true }
+    var directSocket: Int32? { actions.isEmpty ? owner?.directSocket : nil }
 }
 
 /// The actions that the listeners on one loop have asked for; one queue saves each an allocation.
 final class ActionQueue: TurnHandler {
-    private typealias Entry = (exchange: ActiveExchange, action: StreamedExchange.Action)
+    typealias Entry = (exchange: ActiveExchange, action: StreamedExchange.Action)
 
     private var entries: [Entry] = []
     /// The storage of the last batch; `nil` while a batch is being carried out.
@@ -108,7 +125,7 @@ final class ActionQueue: TurnHandler {
             let exchange: ActiveExchange = batch[start].exchange
             var end: Int = start + 1
             while end < batch.count, batch[end].exchange === exchange { end += 1 }
-            exchange.session?.perform(batch[start..<end].lazy.map { $0.action }, of: exchange)
+            exchange.owner?.perform(batch[start..<end], of: exchange)
             start = end
         }
         batch.removeAll(keepingCapacity: true)

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTP1
+
+/// Follows the body of a `ProxiedRequest`: whether it flows, and how much the client may send.
+struct RequestBody {
+    private enum Phase {
+        /// The client sends nothing before 100 Continue; can go to flowing, ended.
+        case awaitingContinue
+        /// The bytes of another protocol follow the response 101; can go to flowing.
+        case awaitingUpgrade
+        /// Can go to ended.
+        case flowing
+        case ended
+    }
+
+    /// Asks the client for content only when there is room for this many bytes.
+    private static let step: Int = 64 * 1024
+
+    private var phase: Phase
+    /// Bytes that the client was asked for and has not sent.
+    private var wanted: Int
+    private var received: Int = 0
+    private let limit: Int
+
+    init(of head: RequestFrame, wanted: Int, limit: Int?) {
+        self.wanted = wanted
+        self.limit = head.isUpgrade ? .max : limit ?? .max
+        phase =
+            if head.isUpgrade {
+                .awaitingUpgrade
+            } else if head.length == .none {
+                .ended
+            } else {
+                head.expectsContinue ? .awaitingContinue : .flowing
+            }
+    }
+
+    var hasEnded: Bool { phase == .ended }
+    /// Whether the request waits for its client.
+    var isAwaited: Bool { phase == .flowing && wanted > 0 }
+    var excess: HTTPFault { .bodyTooLarge(limit: limit) }
+
+    /// Notes that an application has admitted the request.
+    mutating func proceed() { if phase == .awaitingContinue { phase = .flowing } }
+
+    mutating func upgrade() { phase = .flowing }
+
+    /// Counts content; returns false beyond the limit.
+    mutating func take(_ count: Int) -> Bool {
+        wanted -= count
+        received += count
+        return received <= limit
+    }
+
+    /// Returns false for the end of a request for an upgrade, which does not end the other protocol.
+    mutating func end() -> Bool {
+        guard phase == .flowing || phase == .awaitingContinue else { return false }
+        phase = .ended
+        return true
+    }
+
+    /// Returns for how many more bytes to ask the client; `nil` while there is little room.
+    mutating func want(beside transport: any RequestTransport) -> Int? {
+        guard phase == .flowing else { return nil }
+        let room: Int = TransportLimits.window - wanted - transport.held
+        guard room >= Self.step else { return nil }
+        wanted += room
+        return room
+    }
+}

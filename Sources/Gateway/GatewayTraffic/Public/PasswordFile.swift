@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CCrypt
+import Glibc
+import HTTP1
+import JSONText
+import TextForms
+
+/// The users of a site and the hashes of their passwords, as `htpasswd` writes them.
+package struct PasswordFile: Equatable, Sendable {
+    /// Why a file is refused; lines count from 1.
+    package enum Flaw: Error, Equatable {
+        case noUser
+        case malformed(line: Int)
+        case repeated(line: Int)
+        /// libcrypt cannot check the hash, or it is a password in plain text.
+        case unknownHash(line: Int)
+        /// One check of the hash would take many seconds.
+        case tooCostly(line: Int)
+    }
+
+    private static let bcryptCostLimit: Int = 15
+
+    private var hashes: [String: String] = [:]
+    /// Takes the place of an unknown user's hash, so that the time of a refusal names no user.
+    private(set) var decoy: String = ""
+
+    /// Reads lines like `USER:HASH`, and skips empty ones and comments.
+    package init(_ text: String) throws(Flaw) {
+        var tried: Set<String> = []
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        for (number, line) in zip(1..., lines.map { String($0).withoutOuterSpace })
+        where !line.isEmpty && !line.hasPrefix("#") {
+            // nginx allows a comment as a third field.
+            let fields: [String] = line.parts(separatedBy: ":")
+            guard fields.count >= 2, !fields[0].isEmpty else { throw .malformed(line: number) }
+            let hash: String = fields[1]
+            let parts: [String] = hash.parts(separatedBy: "$")
+            // Other hashes are DES, which reads only eight characters of a password.
+            guard parts.count >= 4, parts[0].isEmpty else { throw .unknownHash(line: number) }
+            if parts[1].hasPrefix("2"), Int(parts[2]) ?? 0 > Self.bcryptCostLimit {
+                throw .tooCostly(line: number)
+            }
+            // One trial for each kind and length finds a hash that is cut off.
+            if tried.insert("\(parts[1]) \(hash.utf8.count)").inserted,
+                Self.hash([], like: hash)?.count != hash.utf8.count
+            {
+                throw .unknownHash(line: number)
+            }
+            guard hashes.updateValue(hash, forKey: fields[0]) == nil else {
+                throw .repeated(line: number)
+            }
+            decoy = hash
+        }
+        guard !hashes.isEmpty else { throw .noUser }
+    }
+
+    var users: [String] { hashes.keys.sorted() }
+
+    func hash(of user: String) -> String? { hashes[user] }
+
+    /// Takes up to seconds, by design.
+    static func verify(_ password: [UInt8], against hash: String) -> Bool {
+        guard let found = Self.hash(password, like: hash), found.count == hash.utf8.count else {
+            return false
+        }
+        return zip(found, hash.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
+    }
+
+    private static func hash(_ password: [UInt8], like hash: String) -> [UInt8]? {
+        // libcrypt would end the password there.
+        guard !password.contains(0) else { return nil }
+        var room: UnsafeMutableRawPointer?
+        var size: Int32 = 0
+        defer { free(room) }
+        guard
+            let found = crypt_ra(
+                password.map { CChar(truncatingIfNeeded: $0) } + [0],
+                hash,
+                &room,
+                &size
+            )
+        else { return nil }
+        return Array(String(cString: found).utf8)
+    }
+}
+
+/// A user and a password of the scheme Basic (RFC 7617).
+struct Credentials: Hashable, Sendable {
+    private static let limit: Int = 1_024
+
+    let user: String
+    let password: [UInt8]
+
+    init?(_ fields: HeaderFields) {
+        guard let value = fields[.authorization], value.utf8.count <= Self.limit,
+            value.prefix(6).lowercased() == "basic ",
+            let bytes = Base64.decodeLoosely(String(value.dropFirst(6)).withoutOuterSpace),
+            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+        else { return nil }
+        user = String(decoding: bytes[..<colon], as: UTF8.self)
+        password = Array(bytes[(colon + 1)...])
+    }
+}

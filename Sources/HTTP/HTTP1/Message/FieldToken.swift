@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The name of a field that a proxy looks for, or that most heads have; a field gets it when parsed.
+///
+/// A search for a token, and a filter by `FieldNames`, then test one bit instead of all names.
+package enum FieldToken: UInt8, CaseIterable, Sendable {
+    /// Any name that has no token.
+    case other
+    case accept
+    case acceptEncoding
+    case acceptLanguage
+    case acceptRanges
+    case authorization
+    case cacheControl
+    case cdnLoop
+    case connection
+    case contentEncoding
+    case contentLength
+    case contentType
+    case cookie
+    case date
+    case etag
+    case expect
+    case host
+    case keepAlive
+    case lastModified
+    case maxForwards
+    case origin
+    case pingdTimeout
+    case priority
+    case referer
+    case secCHUA
+    case secCHUAMobile
+    case secCHUAPlatform
+    case secFetchDest
+    case secFetchMode
+    case secFetchSite
+    case secFetchUser
+    case server
+    case setCookie
+    case te
+    case transferEncoding
+    case upgrade
+    case upgradeInsecureRequests
+    case userAgent
+    case vary
+    case via
+    case forwardedFor
+    case forwardedHost
+    case forwardedPrefix
+    case forwardedProto
+    case requestID
+
+    var name: StaticString {
+        switch self {
+        case .other: ""
+        case .accept: "Accept"
+        case .acceptEncoding: "Accept-Encoding"
+        case .acceptLanguage: "Accept-Language"
+        case .acceptRanges: "Accept-Ranges"
+        case .authorization: "Authorization"
+        case .cacheControl: "Cache-Control"
+        case .cdnLoop: "CDN-Loop"
+        case .connection: "Connection"
+        case .contentEncoding: "Content-Encoding"
+        case .contentLength: "Content-Length"
+        case .contentType: "Content-Type"
+        case .cookie: "Cookie"
+        case .date: "Date"
+        case .etag: "ETag"
+        case .expect: "Expect"
+        case .host: "Host"
+        case .keepAlive: "Keep-Alive"
+        case .lastModified: "Last-Modified"
+        case .maxForwards: "Max-Forwards"
+        case .origin: "Origin"
+        case .pingdTimeout: "Pingd-Timeout"
+        case .priority: "Priority"
+        case .referer: "Referer"
+        case .secCHUA: "Sec-CH-UA"
+        case .secCHUAMobile: "Sec-CH-UA-Mobile"
+        case .secCHUAPlatform: "Sec-CH-UA-Platform"
+        case .secFetchDest: "Sec-Fetch-Dest"
+        case .secFetchMode: "Sec-Fetch-Mode"
+        case .secFetchSite: "Sec-Fetch-Site"
+        case .secFetchUser: "Sec-Fetch-User"
+        case .server: "Server"
+        case .setCookie: "Set-Cookie"
+        case .te: "TE"
+        case .transferEncoding: "Transfer-Encoding"
+        case .upgrade: "Upgrade"
+        case .upgradeInsecureRequests: "Upgrade-Insecure-Requests"
+        case .userAgent: "User-Agent"
+        case .vary: "Vary"
+        case .via: "Via"
+        case .forwardedFor: "X-Forwarded-For"
+        case .forwardedHost: "X-Forwarded-Host"
+        case .forwardedPrefix: "X-Forwarded-Prefix"
+        case .forwardedProto: "X-Forwarded-Proto"
+        case .requestID: "X-Request-Id"
+        }
+    }
+
+    /// The token's place in a set of tokens.
+    var bit: UInt64 { 1 &<< UInt64(rawValue) }
+
+    /// A hash table with linear probing; `other` marks a free slot.
+    private static let table: InlineArray<256, FieldToken> = {
+        var table = InlineArray<256, FieldToken>(repeating: .other)
+        for token in allCases.dropFirst() {
+            var slot: UInt8 = token.name.withUTF8Buffer { Self.slot(of: $0.span.bytes) }
+            while table[Int(slot)] != .other { slot &+= 1 }
+            table[Int(slot)] = token
+        }
+        return table
+    }()
+
+    /// `name` must have only letters, digits and hyphens.
+    init(plain name: borrowing Span<UInt8>) {
+        self = .other
+        guard name.count >= 2 else { return }
+        var slot: UInt8 = Self.slot(of: name.bytes)
+        while case let token = Self.table[Int(slot)], token != .other {
+            if token.isCalled(name.bytes) {
+                self = token
+                return
+            }
+            slot &+= 1
+        }
+    }
+
+    @inline(__always)
+    private static func slot(of name: RawSpan) -> UInt8 {
+        let first: UInt8 = name.unsafeLoad(as: UInt8.self) | 0x20
+        let last: UInt8 = name.unsafeLoad(fromByteOffset: name.byteCount - 1, as: UInt8.self) | 0x20
+        return UInt8(truncatingIfNeeded: name.byteCount) &* 31 &+ first &* 7 &+ last
+    }
+
+    /// Compares two bytes at once; among letters, digits and hyphens, only case changes bit 5.
+    @inline(__always)
+    private func isCalled(_ other: RawSpan) -> Bool {
+        let own: StaticString = name
+        let count: Int = own.utf8CodeUnitCount
+        guard count == other.byteCount else { return false }
+        func agrees(at offset: Int) -> Bool {
+            let pair = UnsafeRawPointer(own.utf8Start + offset).loadUnaligned(as: UInt16.self)
+            let others = other.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: UInt16.self)
+            return (pair ^ others) & ~0x2020 == 0
+        }
+        var offset: Int = count &- 2
+        while offset > 0, agrees(at: offset) { offset &-= 2 }
+        return offset <= 0 && agrees(at: 0)
+    }
+}
+
+/// Searches and changes fields by their token, which must not be `other`.
+extension HeaderFields {
+    /// The value of the first such field, in which invalid UTF-8 becomes U+FFFD.
+    package subscript(_ token: FieldToken) -> String? { range(of: token).map(string) }
+
+    package func contains(_ token: FieldToken) -> Bool { tokens & token.bit != 0 }
+
+    package func containsOnce(_ token: FieldToken) -> Bool {
+        contains(token) && entries.count { $0.token == token } == 1
+    }
+
+    package func values(of token: FieldToken) -> [String] {
+        contains(token) ? entries.lazy.filter { $0.token == token }.map { string($0.value) } : []
+    }
+
+    /// The elements of a list with commas, over all its fields, trimmed and in lower case.
+    package func elements(of token: FieldToken) -> [String] {
+        var elements: [String] = []
+        let span: Span<UInt8> = storage.span
+        for entry in entries where entry.token == token {
+            var start: Int = entry.value.lowerBound
+            while let element = span.nextListElement(from: &start, to: entry.value.upperBound) {
+                if !element.isEmpty { elements.append(string(element).lowercased()) }
+            }
+        }
+        return elements
+    }
+
+    package mutating func remove(_ token: FieldToken) {
+        if contains(token) { removeEntries { $1.token == token } }
+    }
+
+    /// Replaces all such fields by one at the end.
+    package mutating func set(_ token: FieldToken, _ value: String) {
+        remove(token)
+        append(token, value)
+    }
+
+    /// The range of the value of the first such field.
+    func range(of token: FieldToken) -> Range<Int>? {
+        contains(token) ? entries.first { $0.token == token }?.value : nil
+    }
+}

@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CNGHTTP2
+import Determinism
+import HTTP1
+
+/// Takes the callbacks of libnghttp2 for one connection, and makes events of them.
+final class FrameObserver {
+    typealias StreamID = HTTP2Connection.StreamID
+
+    final class Stream {
+        var content = OutgoingContent()
+        var isCancelled: Bool = false
+    }
+
+    private let limits: HTTPLimits
+    private var now: Instant = .origin
+    /// The header block that is arriving; a connection has one at a time.
+    private var block = FieldBlock()
+    private var blockStream: StreamID = 0
+    private var work: Int = 0
+    private var priorityFrames: Int = 0
+    private var resets = ResetBudget()
+    private var hasReported: Bool = false
+    private(set) var blockStart: Instant?
+    private(set) var streams: [StreamID: Stream] = [:]
+    private(set) var isPaused: Bool = false
+    private(set) var isPingAnswered: Bool = false
+    /// Whether a ping is to follow the next GOAWAY; libnghttp2 would send it first.
+    var pingsAfterGoaway: Bool = false
+    var unsentCount: Int = 0
+    var events: [HTTP2Connection.Event] = []
+
+    init(limits: HTTPLimits) { self.limits = limits }
+
+    func beginReading(at now: Instant) {
+        self.now = now
+        work = 0
+        priorityFrames = 0
+        isPaused = false
+    }
+
+    /// Reports the first fault of a connection.
+    func report(_ fault: HTTP2Fault) {
+        if !exchange(&hasReported, with: true) { events.append(.fault(fault)) }
+    }
+
+    // MARK: Callbacks
+
+    /// Makes a session, which must not outlive this object.
+    func makeSession(_ options: OpaquePointer?) -> OpaquePointer? {
+        var callbacks: OpaquePointer?
+        guard nghttp2_session_callbacks_new(&callbacks) == 0 else { return nil }
+        defer { nghttp2_session_callbacks_del(callbacks) }
+        nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks) { _, frame, user in
+            if let frame { observer(user)?.beginBlock(frame.pointee) }
+            return 0
+        }
+        nghttp2_session_callbacks_set_on_header_callback(callbacks) {
+            _,
+            _,
+            name,
+            nameCount,
+            value,
+            valueCount,
+            _,
+            user in
+            observer(user)?.add(
+                .init(start: name, count: nameCount),
+                .init(start: value, count: valueCount)
+            ) ?? 0
+        }
+        nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks) {
+            session,
+            _,
+            id,
+            start,
+            count,
+            user in
+            nghttp2_session_consume_connection(session, count)
+            observer(user)?.add(UnsafeBufferPointer(start: start, count: count), to: id)
+            return 0
+        }
+        nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks) { session, frame, user in
+            if let frame { observer(user)?.received(frame.pointee, in: session) }
+            return 0
+        }
+        nghttp2_session_callbacks_set_on_frame_send_callback(callbacks) { session, frame, user in
+            if let frame { observer(user)?.sent(frame.pointee, in: session) }
+            return 0
+        }
+        nghttp2_session_callbacks_set_on_stream_close_callback(callbacks) { _, id, _, user in
+            observer(user)?.close(id)
+            return 0
+        }
+        var session: OpaquePointer?
+        nghttp2_session_server_new2(
+            &session,
+            callbacks,
+            Unmanaged.passUnretained(self).toOpaque(),
+            options
+        )
+        return session
+    }
+
+    /// Fills the DATA frames of all responses.
+    static var provider: nghttp2_data_provider {
+        nghttp2_data_provider(source: .init()) { session, id, start, count, flags, _, user in
+            guard let flags, let observer = observer(user) else { return 0 }
+            return observer.fill(
+                .init(start: start, count: count),
+                of: id,
+                &flags.pointee,
+                in: session
+            )
+        }
+    }
+
+    // MARK: Receiving
+
+    private func beginBlock(_ frame: nghttp2_frame) {
+        block = FieldBlock()
+        blockStart = now
+        blockStream = frame.hd.stream_id
+        work += HTTP2Limits.blockWork
+        if frame.headers.cat == NGHTTP2_HCAT_REQUEST { streams[frame.hd.stream_id] = Stream() }
+    }
+
+    private func add(_ name: FieldBlock.Bytes, _ value: FieldBlock.Bytes) -> Int32 {
+        work += name.count + value.count
+        guard block.add(name, value, within: limits) else {
+            blockStart = nil
+            block = FieldBlock()
+            return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue
+        }
+        isPaused = work > HTTP2Limits.work
+        return isPaused ? NGHTTP2_ERR_PAUSE.rawValue : 0
+    }
+
+    private func add(_ content: UnsafeBufferPointer<UInt8>, to id: StreamID) {
+        guard case .content(id, var earlier)? = events.last else {
+            return events.append(.content(id, Array(content)))
+        }
+        events.removeLast()
+        earlier += content
+        events.append(.content(id, earlier))
+    }
+
+    private func received(_ frame: nghttp2_frame, in session: OpaquePointer?) {
+        let id: StreamID = frame.hd.stream_id
+        switch frame.kind {
+        case NGHTTP2_HEADERS:
+            blockStart = nil
+            end(exchange(&block, with: FieldBlock()), frame, in: session)
+        case NGHTTP2_DATA where frame.has(NGHTTP2_FLAG_END_STREAM):
+            events.append(.end(id, trailers: HeaderFields()))
+        case NGHTTP2_RST_STREAM:
+            streams[id]?.isCancelled = true
+            countReset(in: session)
+        case NGHTTP2_PRIORITY:
+            priorityFrames += 1
+            guard priorityFrames > HTTP2Limits.priorityFrames else {
+                return ignorePriority(of: id, in: session)
+            }
+            report(.flood)
+            nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM.rawValue)
+        case NGHTTP2_PING where frame.has(NGHTTP2_FLAG_ACK): isPingAnswered = true
+        default: break
+        }
+    }
+
+    private func end(_ block: FieldBlock, _ frame: nghttp2_frame, in session: OpaquePointer?) {
+        let id: StreamID = frame.hd.stream_id
+        let hasBody: Bool = !frame.has(NGHTTP2_FLAG_END_STREAM)
+        guard frame.headers.cat == NGHTTP2_HCAT_REQUEST else {
+            guard let trailers = block.trailers(within: limits) else {
+                return refuse(id, in: session)
+            }
+            return events.append(.end(id, trailers: trailers))
+        }
+        ignorePriority(of: id, in: session)
+        do throws(FieldBlock.Failure) {
+            let head: RequestHead = try block.head(hasBody: hasBody, within: limits)
+            events.append(.request(id, .success(head), hasBody: hasBody))
+        } catch {
+            guard case .refused(let fault) = error else { return refuse(id, in: session) }
+            events.append(.request(id, .failure(fault), hasBody: hasBody))
+        }
+    }
+
+    /// Has all streams take turns; by the client's priorities, a download could stop the others.
+    ///
+    /// libnghttp2 has the priorities of RFC 7540 up to 1.64, and then those of RFC 9218.
+    private func ignorePriority(of id: StreamID, in session: OpaquePointer?) {
+        var incremental = nghttp2_extpri(urgency: 3, inc: 1)
+        nghttp2_session_change_extpri_stream_priority(session, id, &incremental, 1)
+        guard let stream = nghttp2_session_find_stream(session, id) else { return }
+        var independent = nghttp2_priority_spec(stream_id: 0, weight: 16, exclusive: 0)
+        nghttp2_session_change_stream_priority(session, id, &independent)
+        for _ in 0..<3 * HTTP2Limits.streams {
+            guard let child = nghttp2_stream_get_first_child(stream) else { break }
+            nghttp2_session_change_stream_priority(
+                session,
+                nghttp2_stream_get_stream_id(child),
+                &independent
+            )
+        }
+    }
+
+    private func refuse(_ id: StreamID, in session: OpaquePointer?) {
+        nghttp2_submit_rst_stream(session, 0, id, StreamReset.malformed.rawValue)
+    }
+
+    /// Beyond the budget, the open streams may finish, and no further one is accepted.
+    private func countReset(in session: OpaquePointer?) {
+        guard !resets.spend(at: now), !hasReported else { return }
+        report(.resets)
+        let last: StreamID = nghttp2_session_get_last_proc_stream_id(session)
+        nghttp2_submit_goaway(session, 0, last, NGHTTP2_ENHANCE_YOUR_CALM.rawValue, nil, 0)
+    }
+
+    private func close(_ id: StreamID) {
+        if id == blockStream { blockStart = nil }
+        guard let stream = streams.removeValue(forKey: id) else { return }
+        unsentCount -= stream.content.count
+        events.append(.closed(id, isCancelled: stream.isCancelled))
+    }
+
+    // MARK: Sending
+
+    private func sent(_ frame: nghttp2_frame, in session: OpaquePointer?) {
+        let id: StreamID = frame.hd.stream_id
+        switch frame.kind {
+        case NGHTTP2_HEADERS, NGHTTP2_DATA:
+            guard frame.has(NGHTTP2_FLAG_END_STREAM),
+                nghttp2_session_get_stream_remote_close(session, id) == 0
+            else { return }
+            // The response is complete, so the rest of the body is not needed (RFC 9113 §8.1).
+            nghttp2_submit_rst_stream(session, 0, id, NGHTTP2_NO_ERROR.rawValue)
+        case NGHTTP2_RST_STREAM:
+            let isProvoked: Bool =
+                frame.rst_stream.error_code != NGHTTP2_NO_ERROR.rawValue
+                && streams[id]?.content.ending == nil
+            if isProvoked { countReset(in: session) }
+        case NGHTTP2_GOAWAY:
+            if frame.goaway.error_code != NGHTTP2_NO_ERROR.rawValue { report(.malformed) }
+            if exchange(&pingsAfterGoaway, with: false) {
+                isPingAnswered = false
+                nghttp2_submit_ping(session, 0, nil)
+            }
+        default: break
+        }
+    }
+
+    private func fill(
+        _ frame: UnsafeMutableRawBufferPointer,
+        of id: StreamID,
+        _ flags: inout UInt32,
+        in session: OpaquePointer?
+    ) -> Int {
+        guard let stream = streams[id] else {
+            return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
+        }
+        let count: Int = stream.content.move(into: frame)
+        unsentCount -= count
+        if count > 0 { events.append(.sent(id, count)) }
+        guard stream.content.count == 0 else { return count }
+        switch stream.content.ending {
+        case .whole(let trailers):
+            flags |= NGHTTP2_DATA_FLAG_EOF.rawValue
+            guard !trailers.isEmpty else { break }
+            flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue
+            trailers.withPairs(status: nil) { nghttp2_submit_trailer(session, id, $0, $0.count) }
+        case .broken where count == 0: return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
+        case nil where count == 0:
+            stream.content.isDeferred = true
+            return Int(NGHTTP2_ERR_DEFERRED.rawValue)
+        case .broken, nil: break
+        }
+        return count
+    }
+}
+
+private func observer(_ user: UnsafeMutableRawPointer?) -> FrameObserver? {
+    user.map { Unmanaged.fromOpaque($0).takeUnretainedValue() }
+}
+
+extension nghttp2_frame {
+    fileprivate var kind: nghttp2_frame_type { nghttp2_frame_type(UInt32(hd.type)) }
+
+    fileprivate func has(_ flag: nghttp2_flag) -> Bool { UInt32(hd.flags) & flag.rawValue != 0 }
+}

@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CNGHTTP2
+package import Determinism
+package import HTTP1
+
+/// The server's side of one HTTP/2 connection (RFC 9113), without its socket.
+///
+/// libnghttp2 reads and writes the frames, and calls `FrameObserver`. The driver hands in bytes and
+/// responses, and takes bytes and events; no event comes from within a call.
+package final class HTTP2Connection {
+    package typealias StreamID = Int32
+
+    package enum Event {
+        /// `hasBody` says that `end` follows, though perhaps without content.
+        case request(StreamID, Result<RequestHead, HTTPFault>, hasBody: Bool)
+        /// A piece of a request's body; its window stays used until `consume`.
+        case content(StreamID, [UInt8])
+        case end(StreamID, trailers: HeaderFields)
+        /// This much of a response's content has gone into frames.
+        case sent(StreamID, Int)
+        /// The last event of a stream; `isCancelled` if the client has reset it.
+        case closed(StreamID, isCancelled: Bool)
+        case fault(HTTP2Fault)
+    }
+
+    private enum Goodbye {
+        /// Can go to announced, said.
+        case unsaid
+        /// The client was told to begin no stream; can go to said.
+        case announced
+        /// The client knows the last stream.
+        case said
+    }
+
+    private let session: OpaquePointer
+    private let observer: FrameObserver
+    /// What `receive` has not read yet; `nil` unless it has paused.
+    private var unread: [UInt8]?
+    private var goodbye: Goodbye = .unsaid
+    /// Whether libnghttp2 must read no more, and the connection ends with its GOAWAY.
+    private var hasFailed: Bool = false
+
+    /// `nil` without memory.
+    package init?(limits: HTTPLimits) {
+        observer = FrameObserver(limits: limits)
+        var options: OpaquePointer?
+        guard nghttp2_option_new(&options) == 0 else { return nil }
+        defer { nghttp2_option_del(options) }
+        nghttp2_option_set_no_auto_window_update(options, 1)
+        // An application may set as many cookies as a visitor may send.
+        nghttp2_option_set_max_send_header_block_length(options, 256 << 10)
+        guard let session = observer.makeSession(options) else { return nil }
+        self.session = session
+        let settings: [(nghttp2_settings_id, Int)] = [
+            (NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, HTTP2Limits.streams),
+            (NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, limits.fieldBytes + limits.requestLineBytes),
+        ]
+        let entries: [nghttp2_settings_entry] = settings.map {
+            nghttp2_settings_entry(settings_id: Int32($0.rawValue), value: UInt32(clamping: $1))
+        }
+        nghttp2_submit_settings(session, 0, entries, entries.count)
+        // The windows of the streams bound the memory, so a stalled one cannot use this one up.
+        nghttp2_session_set_local_window_size(session, 0, 0, Int32(2 * HTTP2Limits.sharedWindow))
+    }
+
+    deinit { nghttp2_session_del(session) }
+
+    // MARK: Bytes and events
+
+    /// Whether `receive` has left work for another call, which needs no new bytes.
+    package var isPaused: Bool { unread != nil }
+    /// Since when a header block is incomplete, which holds up all other frames of the client.
+    package var blockStart: Instant? { observer.blockStart }
+    /// Bytes of the responses' content that are in no frame yet.
+    package var unsentCount: Int { observer.unsentCount }
+
+    /// Whether nothing more is to be read or written.
+    package var isOver: Bool {
+        nghttp2_session_want_read(session) == 0 && nghttp2_session_want_write(session) == 0
+    }
+
+    /// Reads frames; the work of one call is limited, so that other connections get their turn.
+    package func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+        guard !hasFailed else { return }
+        guard let rest = unread.take() else { return read(bytes, at: now) }
+        (rest + bytes).withUnsafeBytes { read($0, at: now) }
+    }
+
+    private func read(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+        observer.beginReading(at: now)
+        let start: UnsafePointer<UInt8>? = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
+        let count: Int = nghttp2_session_mem_recv(session, start, bytes.count)
+        guard count >= 0 else {
+            // The second is NGHTTP2_ERR_TOO_MANY_CONTINUATIONS, which older headers lack.
+            return terminate(
+                [Int(NGHTTP2_ERR_FLOODED.rawValue), -905].contains(count) ? .flood : .malformed
+            )
+        }
+        if observer.isPaused { unread = Array(bytes[count...]) }
+        if nghttp2_session_get_outbound_queue_size(session) > HTTP2Limits.queuedFrames {
+            terminate(.flood)
+        }
+        if observer.isPingAnswered, goodbye == .announced { sayGoodbye() }
+    }
+
+    /// Appends frames until `output` has `limit` bytes, or none is ready.
+    package func send(into output: inout [UInt8], upTo limit: Int) {
+        while output.count < limit {
+            var start: UnsafePointer<UInt8>?
+            let count: Int = nghttp2_session_mem_send(session, &start)
+            if count < 0 { terminate(.malformed) }
+            guard count > 0 else { return }
+            output += UnsafeBufferPointer(start: start, count: count)
+        }
+    }
+
+    package func takeEvents() -> [Event] { exchange(&observer.events, with: []) }
+
+    /// Whether the stream has not been closed, although its events may still wait.
+    package func isOpen(_ id: StreamID) -> Bool { observer.streams[id] != nil }
+
+    // MARK: Requests
+
+    /// Lets the client send as many more bytes of a body as the handler has taken.
+    package func consume(_ count: Int, of id: StreamID) {
+        nghttp2_session_consume_stream(session, id, count)
+    }
+
+    package func setWindow(of id: StreamID, to bytes: Int) {
+        nghttp2_session_set_local_window_size(session, 0, id, Int32(clamping: bytes))
+    }
+
+    // MARK: Responses
+
+    package func sendContinue(on id: StreamID) {
+        HeaderFields().withPairs(status: 100) {
+            nghttp2_submit_headers(session, 0, id, nil, $0, $0.count, nil)
+        }
+    }
+
+    /// Sends the head of a response; with `hasContent`, `write` and an end must follow.
+    package func respond(
+        on id: StreamID,
+        _ status: HTTPStatus,
+        _ fields: HeaderFields,
+        hasContent: Bool
+    ) {
+        var provider: nghttp2_data_provider = FrameObserver.provider
+        withUnsafePointer(to: &provider) { provider in
+            fields.withPairs(status: status.code) {
+                nghttp2_submit_response(session, id, $0, $0.count, hasContent ? provider : nil)
+            }
+        }
+    }
+
+    package func write(_ content: ArraySlice<UInt8>, on id: StreamID) {
+        change(id) { $0.append(content) }
+    }
+
+    package func end(_ id: StreamID, trailers: HeaderFields) {
+        change(id) { $0.ending = .whole(trailers: trailers) }
+    }
+
+    /// Resets the stream after the content that was written.
+    package func breakOff(_ id: StreamID) { change(id) { $0.ending = .broken } }
+
+    private func change(_ id: StreamID, _ body: (inout OutgoingContent) -> Void) {
+        guard let stream = observer.streams[id] else { return }
+        let before: Int = stream.content.count
+        body(&stream.content)
+        observer.unsentCount += stream.content.count - before
+        if exchange(&stream.content.isDeferred, with: false) {
+            nghttp2_session_resume_data(session, id)
+        }
+    }
+
+    package func reset(_ id: StreamID, _ cause: StreamReset) {
+        nghttp2_submit_rst_stream(session, 0, id, cause.rawValue)
+    }
+
+    // MARK: The end
+
+    /// Tells the client to begin no further stream, and accepts those on their way (RFC 9113 §6.8).
+    ///
+    /// The answer to a ping shows that a round trip has passed; `sayGoodbye` then follows.
+    package func announceGoodbye() {
+        guard goodbye == .unsaid else { return }
+        goodbye = .announced
+        nghttp2_submit_shutdown_notice(session)
+        observer.pingsAfterGoaway = true
+    }
+
+    /// Names the last stream; the connection is over once the streams up to it have ended.
+    package func sayGoodbye() {
+        guard exchange(&goodbye, with: .said) != .said else { return }
+        nghttp2_submit_goaway(
+            session,
+            0,
+            nghttp2_session_get_last_proc_stream_id(session),
+            0,
+            nil,
+            0
+        )
+    }
+
+    private func terminate(_ fault: HTTP2Fault) {
+        observer.report(fault)
+        let code = fault == .malformed ? NGHTTP2_PROTOCOL_ERROR : NGHTTP2_ENHANCE_YOUR_CALM
+        nghttp2_session_terminate_session(session, code.rawValue)
+        hasFailed = true
+        unread = nil
+    }
+}
+
+extension HeaderFields {
+    /// Calls `body` with the fields as libnghttp2 takes them, which copies them in lower case.
+    func withPairs(status: UInt16?, _ body: ([nghttp2_nv]) -> Int32) {
+        func pair(_ field: Bytes) -> nghttp2_nv {
+            nghttp2_nv(
+                name: UnsafeMutablePointer(mutating: field.name.baseAddress),
+                value: UnsafeMutablePointer(mutating: field.value.baseAddress),
+                namelen: field.name.count,
+                valuelen: field.value.count,
+                flags: 0
+            )
+        }
+        let name: StaticString = ":status"
+        var code: String = status.map(String.init) ?? ""
+        code.withUTF8 { code in
+            withBytes { fields in
+                var pairs: [nghttp2_nv] = []
+                pairs.reserveCapacity(fields.count + 1)
+                if status != nil {
+                    pairs.append(
+                        pair((.init(start: name.utf8Start, count: name.utf8CodeUnitCount), code))
+                    )
+                }
+                for field in fields { pairs.append(pair(field)) }
+                _ = body(pairs)
+            }
+        }
+    }
+}

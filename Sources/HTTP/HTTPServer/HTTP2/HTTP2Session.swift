@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HTTP1
+import HTTP2
+import Reactor
+import TLS
+
+/// One connection of the server with HTTP/2: its bytes, its streams and its end.
+final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
+    private typealias StreamID = HTTP2Connection.StreamID
+
+    private enum Phase {
+        /// Can go to any other.
+        case serving
+        /// The first GOAWAY is sent, and the second follows by this time; can go to the later ones.
+        case leaving(Instant)
+        /// Only the open streams go on; can go to lingering, closed.
+        case finishing
+        /// All is written. Reads on until this time, since a close with unread bytes would destroy
+        /// what the client has not read; can go to closed.
+        case lingering(Instant)
+        case closed
+    }
+
+    /// Bytes of frames that are made ahead of the socket; a new response waits behind them.
+    private static let outputBytes: Int = 32 << 10
+    /// Most such batches in one turn.
+    private static let batchesPerTurn: Int = 8
+    /// How long the second GOAWAY waits for a round trip.
+    private static let roundTripLimit: Duration = .seconds(2)
+    /// The same, and the time to linger, while the server ends.
+    private static let lastTime: Duration = .milliseconds(500)
+
+    let socket: ClientSocket
+    let server: ServerLoop
+    let connection: HTTP2Connection
+    /// See `HTTP2Limits.sharedWindow`.
+    var freeWindow: Int = HTTP2Limits.sharedWindow
+    /// Bytes of bodies that their handlers have not taken.
+    var heldBytes: Int = 0
+    private(set) var isNew: Bool = true
+    private var streams: [StreamID: HTTP2Stream] = [:]
+    private let permits = StreamPermit.Count()
+    private var phase: Phase = .serving
+    private var output: [UInt8] = []
+    /// When the socket last took a byte, or had nothing to take.
+    private var lastWrite: Instant
+    /// When the last stream began or ended.
+    private var lastStream: Instant
+    private var isScheduled: Bool = false
+
+    /// `nil` without memory.
+    init?(_ socket: ClientSocket, server: ServerLoop) {
+        guard let connection = HTTP2Connection(limits: server.limits.values) else { return nil }
+        self.socket = socket
+        self.server = server
+        self.connection = connection
+        lastWrite = server.loop.now
+        lastStream = lastWrite
+        // A small response must not wait behind megabytes of a download in the system's buffer.
+        socket.stream.limitUnsent()
+        socket.stream.keepAlive()
+        server.counters.count { $0.http2Connections += 1 }
+    }
+
+    private var now: Instant { server.loop.now }
+    private var isClosed: Bool { if case .closed = phase { true } else { false } }
+
+    // MARK: Reading
+
+    func ready(_ readiness: Readiness) {
+        guard !isClosed else { return }
+        let hasEnded: Bool =
+            readiness.rawValue & (Readiness.ended.rawValue | Readiness.hangUp.rawValue) != 0
+        if hasEnded || readiness.rawValue & Readiness.read.rawValue != 0 {
+            if connection.isPaused { socket.mayHaveLeft = true } else { read(untilEnd: hasEnded) }
+        }
+        scheduleEndOfTurn()
+    }
+
+    private func read(untilEnd: Bool) {
+        do throws(Errno) {
+            switch try socket.read(into: server.readBuffer) {
+            case .wouldBlock: break
+            case .bytes(0): return close(.closed)
+            case .bytes(let count):
+                server.requestCounter.received(count)
+                if case .lingering = phase { break }
+                connection.receive(.init(rebasing: server.readBuffer[..<count]), at: now)
+                handleEvents()
+            }
+        } catch {
+            return close(Departure(error))
+        }
+        if untilEnd { socket.mayHaveLeft = true }
+        if socket.tls?.hasEnded == true { close(.closed) }
+    }
+
+    private func handleEvents() {
+        for event in connection.takeEvents() where !isClosed {
+            switch event {
+            case .request(let id, let head, let hasBody):
+                // A request that was reset within the same bytes costs no work.
+                if connection.isOpen(id) { begin(id, head, hasBody: hasBody) }
+            case .content(let id, let content): streams[id]?.receive(content)
+            case .end(let id, let trailers): streams[id]?.receive(trailers: trailers)
+            case .sent(let id, let count): streams[id]?.noteSent(count)
+            case .closed(let id, let isCancelled):
+                streams.removeValue(forKey: id)?.close(isCancelled ? .cancelled : .malformed)
+                lastStream = now
+            case .fault(let fault):
+                server.counters.count { $0.http2Faults[fault.rawValue, default: 0] += 1 }
+            }
+        }
+    }
+
+    // MARK: Requests
+
+    private func begin(_ id: StreamID, _ result: Result<RequestHead, HTTPFault>, hasBody: Bool) {
+        isNew = false
+        lastStream = now
+        if server.closesAfterResponsesSince != nil { closeAfterResponse() }
+        switch result {
+        case .success(let head): begin(id, head, hasBody: hasBody)
+        case .failure(let fault):
+            let note: RequestNote = server.begin(refusing: fault, of: socket.peer)
+            respond(server.router.problem(ServerProblem(fault)), to: .get, on: id, note)
+        }
+    }
+
+    private func begin(_ id: StreamID, _ head: RequestHead, hasBody: Bool) {
+        guard !head.fields.logsInConnection else { return connection.reset(id, .needsHTTP1) }
+        // Handlers may still work for streams that were reset.
+        guard permits.value < 2 * HTTP2Limits.streams else {
+            server.counters.count { $0.http2StreamsRefused += 1 }
+            return connection.reset(id, .refused)
+        }
+        let routed: RoutedRequest = server.dispatch(head, from: socket)
+        let note: RequestNote = server.begin(routed)
+        guard case .pass(let handler) = routed.step else {
+            server.countDeparture(note)
+            return connection.reset(id, .needsHTTP1)
+        }
+        if let refusal = server.context.quota.refusal(ofStreamOf: socket.peer) {
+            server.counters.count { $0.http2StreamsRefused += 1 }
+            respond(server.router.problem(refusal), to: head.method, on: id, note)
+            return
+        }
+        let permit = StreamPermit(of: socket.peer, in: server.context.quota, permits)
+        let stream = HTTP2Stream(id, head, of: self, permit)
+        streams[id] = stream
+        let request = Request(
+            routed,
+            body: [],
+            id: note.id,
+            from: socket.peer,
+            isSecure: true,
+            isHTTP2: true
+        )
+        let remote = StreamedExchange(
+            server: server.mailbox,
+            session: socket.id,
+            request: UInt64(id)
+        )
+        stream.begin(handler(request, remote), note, hasBody: hasBody)
+        hasChanged(stream)
+    }
+
+    /// Sends a complete response; returns whether it has content.
+    @discardableResult
+    func respond(_ response: Response, to method: HTTPMethod, on id: Int32, _ note: RequestNote)
+        -> Bool
+    {
+        var response: Response = response
+        response.forbidCaching()
+        let body: [UInt8] = response.body
+        guard begin(response, length: body.count, to: method, on: id, note) else { return false }
+        connection.write(body[...], on: id)
+        connection.end(id, trailers: HeaderFields())
+        return true
+    }
+
+    /// Sends the head of a response; returns whether content follows.
+    func begin(
+        _ head: Response,
+        length: Int?,
+        to method: HTTPMethod,
+        on id: Int32,
+        _ note: RequestNote
+    ) -> Bool {
+        server.count(head.status, bytes: length ?? 0, note, to: socket)
+        let hasContent: Bool = head.status.allowsContent && method != .head && length != 0
+        let fields: HeaderFields = server.response(head, note).allFields(length: length)
+        connection.respond(on: id, head.status, fields, hasContent: hasContent)
+        return hasContent
+    }
+
+    func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {
+        guard let stream = streams[StreamID(clamping: number)], let exchange = stream.exchange
+        else { return }
+        stream.perform(actions.map { (exchange, $0) }[...], of: exchange)
+    }
+
+    /// Notes that a stream may have frames to send, and an earlier deadline.
+    func hasChanged(_ stream: HTTP2Stream) {
+        guard !isClosed else { return }
+        socket.arm(stream.nextDeadline, for: self)
+        scheduleEndOfTurn()
+    }
+
+    // MARK: Writing
+
+    private func scheduleEndOfTurn() {
+        if !exchange(&isScheduled, with: true) { server.loop.atEndOfTurn(for: self) }
+    }
+
+    /// Writes the frames of all streams together.
+    func turnEnds() {
+        isScheduled = false
+        guard !isClosed else { return }
+        guard let hasMore = write() else { return close(Departure(socket.stream.pendingError())) }
+        guard !isClosed else { return }
+        do throws(Errno) {
+            if !hasMore, connection.isOver { try linger() }
+            try socket.watch(reads: true, writes: hasMore)
+        } catch {
+            return close(Departure(error))
+        }
+        socket.arm(nextDeadline, for: self)
+        let held: Int = heldBytes + connection.unsentCount + output.count
+        if held > 0 || !server.slowReaders.isEmpty {
+            server.note(held: held, for: socket.id, lastWrite: max(lastWrite, lastStream))
+        }
+    }
+
+    /// Returns whether more is to be written; `nil` if the socket is broken.
+    private func write() -> Bool? {
+        if output.isEmpty {
+            swap(&output, &server.content); output.removeAll(keepingCapacity: true)
+        }
+        // An idle connection keeps no buffer.
+        defer { if output.isEmpty { server.content = exchange(&output, with: []) } }
+        for _ in 0..<Self.batchesPerTurn where !isClosed {
+            let wasEmpty: Bool = output.isEmpty
+            connection.send(into: &output, upTo: Self.outputBytes)
+            handleEvents()
+            guard !output.isEmpty else { return false }
+            let count: Int? = output.withUnsafeBytes {
+                socket.write($0, .init(start: nil, count: 0))
+            }
+            guard let count else { return nil }
+            server.requestCounter.sent(count)
+            if count > 0 || wasEmpty { lastWrite = now }
+            output.removeFirst(count)
+            guard output.isEmpty else { break }
+        }
+        return true
+    }
+
+    // MARK: Time
+
+    private var nextDeadline: Instant? {
+        let limits: HTTPLimits = server.limits.values
+        guard !connection.isPaused else { return now }
+        var next: Instant = output.isEmpty ? .distantFuture : lastWrite + limits.writeStall
+        if let start = connection.blockStart { next = min(next, start + limits.headTime) }
+        switch phase {
+        case .leaving(let end), .lingering(let end): next = min(next, end)
+        case .serving, .finishing, .closed:
+            if streams.isEmpty { next = min(next, lastStream + limits.idle) }
+        }
+        return next == .distantFuture ? nil : next
+    }
+
+    func deadlineHasCome() {
+        socket.disarm()
+        let limits: HTTPLimits = server.limits.values
+        if connection.isPaused {
+            connection.receive(.init(start: nil, count: 0), at: now)
+            handleEvents()
+        }
+        // Linux reports room only when much of the socket's buffer is free; a write takes any room.
+        if !output.isEmpty { turnEnds() }
+        if !output.isEmpty, lastWrite + limits.writeStall <= now {
+            server.counters.count { $0.writeStalls += 1 }
+            return close(.notReading)
+        }
+        if let start = connection.blockStart, start + limits.headTime <= now {
+            server.counters.count { $0.timeouts += 1 }
+            return close(.stalled)
+        }
+        let isIdle: Bool = streams.isEmpty && lastStream + limits.idle <= now
+        switch phase {
+        case .serving where isIdle:
+            server.counters.count { $0.idleTimeouts += 1 }
+            announceGoodbye()
+        case .leaving(let end) where end <= now: sayGoodbye()
+        case .finishing where isIdle: return close(.stalled)
+        case .lingering(let end) where end <= now: return close(.closed)
+        default: break
+        }
+        for stream in streams.values {
+            stream.endWhatIsOverdue()
+            hasChanged(stream)
+        }
+        scheduleEndOfTurn()
+    }
+
+    // MARK: The end
+
+    func readmit() {
+        for stream in streams.values
+        where stream.exchange?.note.request?.refusal(by: server.router, of: socket.peer) != nil {
+            stream.reset(.cancelled, .excluded)
+        }
+        scheduleEndOfTurn()
+    }
+
+    func closeAfterResponse() { if !isNew { announceGoodbye() } }
+
+    private func announceGoodbye() {
+        guard case .serving = phase else { return }
+        phase = .leaving(now + Self.roundTripLimit)
+        connection.announceGoodbye()
+        scheduleEndOfTurn()
+    }
+
+    private func sayGoodbye() {
+        phase = .finishing
+        lastStream = now
+        connection.sayGoodbye()
+    }
+
+    func finish(mayBegin: Bool) {
+        guard !mayBegin else { return closeAfterResponse() }
+        announceGoodbye()
+        switch phase {
+        case .leaving(let end): phase = .leaving(min(end, now + Self.lastTime))
+        case .lingering(let end): phase = .lingering(min(end, now + Self.lastTime))
+        default: break
+        }
+        scheduleEndOfTurn()
+    }
+
+    func cutOff() {
+        for exchange in streams.values.compactMap(\.exchange) {
+            exchange.deadline = now
+            exchange.checkDeadline(at: now)
+        }
+    }
+
+    private func linger() throws(Errno) {
+        if case .lingering = phase { return }
+        phase = .lingering(now + (server.isEnding ? Self.lastTime : server.limits.values.linger))
+        closeStreams(.malformed)
+        try socket.endWriting()
+    }
+
+    private func closeStreams(_ departure: Departure) {
+        for stream in exchange(&streams, with: [:]).values { stream.close(departure) }
+    }
+
+    func close(_ departure: Departure) {
+        guard !isClosed else { return }
+        phase = .closed
+        socket.close(isOrderly: output.isEmpty)
+        closeStreams(departure)
+        server.remove(socket)
+    }
+}

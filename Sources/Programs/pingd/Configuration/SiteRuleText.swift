@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayTraffic
+import HTTP1
+import MemberAddresses
+import Terminal
+import TextForms
+import Wire
+import YAMLText
+
+/// Reads the setting `site`, whose texts are like `shop.example.com/git timeout=10m`.
+enum SiteRuleText {
+    static let setting: String = "site"
+
+    private static let example: String = "\"example.com max-body=100MB\""
+    /// Bytes of all headers of one rule.
+    private static let headerBytes: Int = 16 << 10
+    private static let passwordFileBytes: Int = 1 << 20
+
+    static func rules(_ texts: [String], _ configuration: Configuration) throws(SettingError)
+        -> [SitePlace: SiteRule]
+    {
+        var rules: [SitePlace: SiteRule] = [:]
+        var given: Set<[String]> = []
+        var files: [String: PasswordFile] = [:]
+        for (index, text) in texts.enumerated() {
+            do throws(SettingError) {
+                let (place, key, value) = try parts(of: text)
+                guard configuration.published.serves(place) else {
+                    throw SettingError(
+                        "\(place.text.quoted) matches nothing that is published",
+                        nextStep: "use a host of --publish, or remove it"
+                    )
+                }
+                guard
+                    given.insert([place.text, key]).inserted || ["allow", "header"].contains(key)
+                else {
+                    throw SettingError("\(place.text) has \(key) twice", nextStep: "remove one")
+                }
+                try set(
+                    key,
+                    to: value,
+                    in: &rules[place, default: SiteRule()],
+                    &files,
+                    configuration
+                )
+            } catch {
+                throw error.about(item: index)
+            }
+        }
+        return rules
+    }
+
+    private static func parts(of text: String) throws(SettingError) -> (
+        SitePlace, key: String, value: String
+    ) {
+        let words: [String] = text.trimmed.parts(separatedBy: " ", atMost: 2)
+        guard words.count == 2,
+            case let pair = words[1].parts(separatedBy: "=", atMost: 2).map(\.trimmed),
+            pair.count == 2
+        else {
+            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
+        }
+        guard let place = SitePlace(words[0]) else {
+            throw SettingError(
+                "\(words[0].quoted) is not a host with an optional plain path",
+                nextStep:
+                    "write it like example.com or example.com/api, in ASCII and without http:// and port"
+            )
+        }
+        return (place, pair[0], pair[1])
+    }
+
+    private static func set(
+        _ key: String,
+        to value: String,
+        in rule: inout SiteRule,
+        _ files: inout [String: PasswordFile],
+        _ configuration: Configuration
+    ) throws(SettingError) {
+        // An `allow` or a `password-file` that a template has left empty must not open the site.
+        guard !value.isEmpty || !SiteRule.keys.contains(key) else {
+            throw SettingError("\(key) is empty", nextStep: "give a value or leave it out")
+        }
+        switch key {
+        case "max-body":
+            rule.maxBody = try SettingKind<Int>.size(1...Int.max).read([value], configuration)
+        case "timeout":
+            let times: ClosedRange<Duration> = .milliseconds(100)...ProxySettings.longestTimeout
+            rule.timeout = try SettingKind<Duration>.time(times).read([value], configuration)
+        case "buffer": rule.buffers = try SettingKind<Bool>.on.read([value], configuration)
+        case "compress": rule.compresses = try SettingKind<Bool>.on.read([value], configuration)
+        case "allow":
+            rule.allowed = (rule.allowed ?? []) + (try value.parts(separatedBy: ",").map(network))
+        case "header": try add(header: value, to: &rule)
+        case "password-file" where value == "off": rule.passwords = .some(nil)
+        case "password-file":
+            if files[value] == nil { files[value] = try passwords(at: value) }
+            rule.passwords = files[value]
+        default:
+            throw SettingError(
+                "unknown key \(key.quoted)",
+                nextStep: Setting.nearest(to: key, among: SiteRule.keys).map {
+                    "did you mean \"\($0)\"?"
+                }
+                    ?? "use \(SiteRule.keys.joined(separator: ", "))"
+            )
+        }
+    }
+
+    /// Reads a network, or a single address.
+    static func network(_ text: String) throws(SettingError) -> NetworkPrefix {
+        let single: String = text.trimmed + (text.contains(":") ? "/128" : "/32")
+        guard let network = NetworkPrefix(cidr: text.trimmed) ?? NetworkPrefix(cidr: single) else {
+            throw SettingError(
+                "\(text.quoted) is not a network",
+                nextStep: "write it like 10.0.0.0/24"
+            )
+        }
+        return network
+    }
+
+    private static func add(header text: String, to rule: inout SiteRule) throws(SettingError) {
+        let pair: [String] = text.parts(separatedBy: ":", atMost: 2).map(\.trimmed)
+        let isName: Bool = pair[0].allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
+        }
+        guard pair.count == 2, isName, !pair[0].isEmpty,
+            pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
+        else {
+            throw SettingError(
+                "\(text.quoted) is not a header",
+                nextStep: "write one line like X-Frame-Options: DENY"
+            )
+        }
+        let header = SiteRule.Header(pair[0], pair[1])
+        guard !header.isReserved else {
+            throw SettingError(
+                "the header \(header.name) is part of how pingd sends a response",
+                nextStep: "remove it"
+            )
+        }
+        guard !rule.headers.contains(where: { $0.name.lowercased() == header.name.lowercased() })
+        else {
+            throw SettingError(
+                "the header \(header.name) is given twice",
+                nextStep: "join the values with a comma"
+            )
+        }
+        rule.headers.append(header)
+        guard
+            rule.headers.reduce(0, { $0 + $1.name.utf8.count + $1.value.utf8.count }) <= headerBytes
+        else {
+            throw SettingError(
+                "the headers exceed \(headerBytes >> 10) KiB",
+                nextStep: "use shorter ones"
+            )
+        }
+    }
+
+    private static func passwords(at path: String) throws(SettingError) -> PasswordFile {
+        let bytes: [UInt8] = try SiteOptions.text(
+            at: path,
+            limitBytes: passwordFileBytes,
+            of: "file"
+        )
+        do {
+            return try PasswordFile(String(decoding: bytes, as: UTF8.self))
+        } catch {
+            let remedy: String = "write it with htpasswd -B \(path) USER"
+            let (problem, nextStep): (String, String) =
+                switch error {
+                case .noUser: ("\(path) has no user", "add one with htpasswd -B \(path) USER")
+                case .malformed(let line): ("\(path):\(line): not like USER:HASH", remedy)
+                case .repeated(let line):
+                    ("\(path):\(line): the user stands twice", "remove one line")
+                case .unknownHash(let line):
+                    ("\(path):\(line): libcrypt cannot check this hash", remedy)
+                case .tooCostly(let line): ("\(path):\(line): bcrypt's cost is above 15", remedy)
+                }
+            throw SettingError(problem, nextStep: nextStep, ofTarget: true)
+        }
+    }
+
+    // MARK: Variables and the file
+
+    /// Splits a variable at the commas before a site; a header's value may have others.
+    static func split(_ text: String) -> [String] {
+        text.parts(separatedBy: ",").reduce(into: []) { texts, part in
+            let isRule: Bool =
+                (try? parts(of: part)).map {
+                    $0.0.host.contains(".") || SiteRule.keys.contains($0.key)
+                } == true
+            if isRule || texts.isEmpty {
+                texts.append(part)
+            } else {
+                texts[texts.count - 1] += "," + part
+            }
+        }
+    }
+
+    /// The texts of the file's form, each with its line; `nil` for another shape.
+    static func texts(of sites: [(key: YAMLNode, value: YAMLNode)]) -> [(text: String, line: Int)]?
+    {
+        var texts: [(text: String, line: Int)] = []
+        for (site, rule) in sites {
+            guard let place = site.text, case .mapping(let pairs) = rule.content else { return nil }
+            for (key, value) in pairs {
+                guard let name = key.text, let values = values(of: value) else { return nil }
+                texts += values.map { ("\(place) \(name)=\($0.text)", max(key.line, $0.line)) }
+            }
+        }
+        return texts
+    }
+
+    private static func values(of node: YAMLNode) -> [(text: String, line: Int)]? {
+        let values: [(text: String?, line: Int)] =
+            switch node.content {
+            case .scalar: [(node.value, 0)]
+            case .sequence(let items): items.map { ($0.value, $0.line) }
+            case .mapping(let pairs):
+                pairs.map { name, value in
+                    (name.text.flatMap { name in value.value.map { "\(name): \($0)" } }, name.line)
+                }
+            }
+        guard !values.contains(where: { $0.text == nil }) else { return nil }
+        return values.isEmpty ? [("", 0)] : values.map { ($0.text ?? "", $0.line) }
+    }
+}

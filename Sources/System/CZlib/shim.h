@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// zlib.
+
+#pragma once
+
+#include <zlib.h>

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Foundation
+import HTTP1
+import Reactor
+import TestSupport
+import Testing
+
+@testable import GatewayTraffic
+
+/// The decisions behind the setting `site`, without a node.
+@Suite(.scoped) struct SitePolicyTests {
+    @Test(arguments: [
+        ("gzip, br", true), ("GZIP;q=0.5", true), ("*", true), ("x-gzip", true), ("", false),
+        ("br", false),
+        ("gzip;q=0", false), ("*, gzip; q=0.0", false), ("gzip;q=0.5, identity", false),
+        ("gzip;q=x", false),
+    ])
+    func `only a client that accepts gzip gets it, and all get Vary`(
+        accepted: String,
+        isWanted: Bool
+    ) {
+        var fields: HeaderFields = [
+            "Content-Type": "text/html", "ETag": #""1""#, "Accept-Ranges": "bytes",
+        ]
+        let isCompressed = GzipWish(["Accept-Encoding": accepted]).apply(
+            to: &fields,
+            .ok,
+            length: nil
+        ) { true }
+        #expect(isCompressed == isWanted)
+        #expect(fields[.vary] == "Accept-Encoding" && fields.contains(.acceptRanges) != isWanted)
+        #expect(fields[.etag] == (isWanted ? #"W/"1""# : #""1""#))
+    }
+
+    @Test(arguments: [
+        ("Content-Encoding", "br"), ("Cache-Control", "public, No-Transform"),
+        ("Content-Type", "image/png"),
+        ("Content-Type", "text/event-stream"), ("Content-Range", "bytes 0-1999/5000"),
+    ])
+    func `some responses stay as they are`(name: String, value: String) {
+        var fields: HeaderFields = ["Content-Type": "application/ld+json; charset=utf-8"]
+        func isCompressed(_ length: Int) -> Bool {
+            var copy = fields
+            return GzipWish(["Accept-Encoding": "gzip"]).apply(to: &copy, .ok, length: length) {
+                true
+            }
+        }
+        #expect(!isCompressed(1_023) && isCompressed(2_000))
+        fields.set(name, value)
+        #expect(!isCompressed(2_000))
+    }
+
+    @Test func `a 304 has the tag that its client knows`() {
+        for known in [#""1""#, #"W/"1""#] {
+            var fields: HeaderFields = ["ETag": #""1""#]
+            _ = GzipWish(["If-None-Match": known]).apply(to: &fields, .notModified, length: 0) {
+                true
+            }
+            #expect(fields[.etag] == known && fields[.vary] == "Accept-Encoding")
+        }
+    }
+
+    @Test func `a live response is not spooled`() {
+        func isWatched(_ type: String, _ length: Int?) -> Bool {
+            var download = Download(
+                watching: ResponseFrame(.ok, fields: ["Content-Type": type], length: length)
+            )
+            _ = download.spools([1])
+            return download.beginMeasuring()
+        }
+        #expect(
+            !isWatched("multipart/x-mixed-replace; boundary=x", nil)
+                && !isWatched("Video/mp2t", nil)
+        )
+        #expect(isWatched("video/mp4", 1 << 20) && isWatched("text/csv", nil))
+    }
+
+    @Test func `a body that is held stays for another instance at any size`() {
+        var body = KeptBody(held: 3 * KeptBody.limit)
+        let piece = [UInt8](repeating: 1, count: KeptBody.limit)
+        let results = (0..<5).map { _ in body.add(piece) }
+        #expect(results == [true, true, true, true, false])
+    }
+
+    @Test func `after ten wrong passwords a network must wait, also with the right one`()
+        async throws
+    {
+        let file = try PasswordFile(
+            "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
+        )
+        let gate = PasswordGate()
+        func check(_ password: String, from host: String, after time: Duration = .zero) async
+            -> PasswordGate.Verdict
+        {
+            let value = "Basic " + Data("ann:\(password)".utf8).base64EncodedString()
+            return await withCheckedContinuation { waiter in
+                let verdict = gate.check(
+                    ["Authorization": value],
+                    of: SocketAddress(literal: host, port: 1),
+                    in: file,
+                    at: .origin + time
+                ) { waiter.resume(returning: $0) }
+                if let verdict { waiter.resume(returning: verdict) }
+            }
+        }
+        #expect(await check("secret", from: "2001:db8::1") == .right)
+        for count in 0..<10 {
+            #expect(await check("guess\(count)", from: "2001:db8::\(count)") == .wrong)
+        }
+        #expect(await check("secret", from: "2001:db8::1") == .limited)
+        #expect(await check("secret", from: "2001:db8:1::1") == .right)
+        #expect(await check("secret\0", from: "2001:db8:1::1") == .wrong)
+        #expect(await check("secret", from: "2001:db8::1", after: .seconds(6)) == .right)
+    }
+}

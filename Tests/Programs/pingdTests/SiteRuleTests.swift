@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import TestSupport
+import Testing
+
+@testable import pingd
+
+/// The setting `site`, from the file to the visitor.
+@Suite(.scoped) struct SiteRuleTests {
+    /// The password is "secret".
+    private static let user: String =
+        "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
+    private static let login: String =
+        "Authorization: Basic " + Data("ann:secret".utf8).base64EncodedString()
+    private static let text: String = (0..<40_000).map { "line \($0)\n" }.joined()
+
+    private let address: String = TestPort.address()
+    private let log: String
+
+    init() throws { log = try Temporary.folder().appending(path: "access").path }
+
+    private func visit(
+        _ line: String,
+        _ fields: String...,
+        at host: String = "shop.test",
+        body: Int? = nil
+    )
+        throws -> TestResponse
+    {
+        let bytes: [UInt8]? = body.map { Array(repeating: 65, count: $0) }
+        return try TestConnection(address, request: line, fields: fields, host: host, body: bytes)
+            .response()
+    }
+
+    /// A gateway whose application answers with the request that it got, unless the path says more.
+    private func gateway(_ file: TemporaryFile) throws -> NodeProcess {
+        let server = try ScriptedServer { connection, _ in
+            guard let request = try? connection.request() else { return }
+            let start =
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nServer: app\r\nContent-Type: text/plain\r\n"
+            let isEndless: Bool = request.contains("/endless")
+            if isEndless { try connection.send(start + "\r\nfirst") }
+            if isEndless || request.contains("/hang") { return try connection.skipUntilClose() }
+            let body: String = request.contains("/large") ? Self.text : request
+            try connection.send(start + "Content-Length: \(body.utf8.count)\r\n\r\n" + body)
+        }
+        let node = try NodeProcess(
+            "n",
+            [
+                "--config", file.path, "--public-listen", address, "--service", "web=\(server.url)",
+                "--publish", "shop.test=web,*.shop.test=web,gone.test=gone", "--access-log", log,
+                "--public-redirect", "old.test=shop.test", "--public-trusted-proxy", "127.0.0.1",
+            ]
+        )
+        try eventually { try node.ask("GET /services/web").body.contains(#":"healthy""#) }
+        return node
+    }
+
+    private func reload(_ node: NodeProcess, _ file: TemporaryFile, _ text: String) throws -> String
+    {
+        try text.write(toFile: file.path, atomically: true, encoding: .utf8)
+        let mark: Int = node.program.errors.lineCount
+        node.program.send(signal: SIGHUP)
+        return try node.program.errors.firstLine("the reload", from: mark) {
+            $0.contains("reloaded") ? $0 : nil
+        }
+    }
+
+    private func logged(_ words: String) throws {
+        try eventually(words) { try String(contentsOfFile: log, encoding: .utf8).contains(words) }
+    }
+
+    @Test func `the longer prefix wins for each key and header, also in pingd's own responses`()
+        throws
+    {
+        _ = try gateway(
+            TemporaryFile(
+                """
+                site:
+                  shop.test: {max-body: 10, header: {X-A: "1, 2", X-B: b, Server: ""}}
+                  shop.test/git: {max-body: 1KB, header: {x-b: git}}
+                  shop.test/hang: {timeout: 100ms}
+                  "*.shop.test": {header: {X-A: any, X-B: any}}
+                  a.shop.test: {header: {X-B: a}}
+                  old.test: {header: {X-A: old}}
+                  gone.test: {header: {X-A: gone}}
+                """
+            )
+        )
+        let git = try visit("POST /git/x", body: 1_000)
+        #expect(
+            [git.fields["x-a"], git.fields["x-b"], git.fields["server"]] == ["1, 2", "git", nil]
+        )
+        #expect(git.status == 200)
+        let large = try visit("POST /gitx", body: 11)
+        #expect(large.status == 413 && large.fields["x-b"] == "b")
+        #expect(try visit("GET /hang").status == 504)
+        #expect(try visit("GET /%67it").status == 400)
+        for (host, values) in [
+            "a.shop.test": "any a", "b.shop.test": "any any", "old.test": "old",
+            "gone.test": "gone",
+        ] {
+            let fields = try visit("GET /", at: host).fields
+            #expect(
+                [fields["x-a"], fields["x-b"]].compactMap(\.self).joined(separator: " ") == values
+            )
+        }
+    }
+
+    @Test(arguments: [true, false]) func `a body in chunks ends at max-body`(buffers: Bool) throws {
+        _ = try gateway(TemporaryFile("site: {shop.test: {max-body: 10, buffer: \(buffers)}}"))
+        let client = try TestConnection(
+            address,
+            request: "POST /hang",
+            fields: ["Transfer-Encoding: chunked"],
+            host: "shop.test"
+        )
+        try client.send("6\r\nabcdef\r\n6\r\nabcdef\r\n")
+        #expect(try client.response().status == 413)
+        try logged(#""error":"body-too-large""#)
+    }
+
+    @Test func `a visitor needs both the network and the password, in every spelling of the path`()
+        throws
+    {
+        let users = try TemporaryFile("\u{FEFF}# staff\r\n\r\n\(Self.user)\r\n")
+        _ = try gateway(
+            TemporaryFile(
+                """
+                site:
+                  shop.test/admin: {password-file: \(users.path), allow: [127.0.0.1, 10.0.0.0/8]}
+                  shop.test/admin/logo: {password-file: off}
+                """
+            )
+        )
+        #expect(try visit("GET /admin").fields["www-authenticate"]?.hasPrefix("Basic ") == true)
+        #expect(try visit("GET /admin", "Authorization: Basic YW5uOng=").status == 401)
+        #expect(try visit("GET /admin", "Authorization: Basic Ym9iOnNlY3JldA==").status == 401)
+        for _ in 0..<2 {
+            let page = try visit("POST /admin/x", Self.login, body: 3)
+            #expect(page.body.hasSuffix("AAA") && !page.body.contains("Authorization"))
+        }
+        for (visitor, status) in ["10.1.2.3": 200, "192.0.2.1": 403, "unknown": 403] {
+            #expect(
+                try visit("GET /admin", Self.login, "X-Forwarded-For: \(visitor)").status == status
+            )
+        }
+        #expect(try visit("GET /admin/logo").status == 200)
+        #expect(try visit("GET /", Self.login).body.contains("Authorization"))
+        for path in ["/ADMIN", "//admin", "/%61dmin", "/admin;x", "/admin/logo/../x"] {
+            #expect(try visit("GET \(path)").status == 400, "\(path)")
+        }
+    }
+
+    @Test
+    func `a reload ends only the requests that lose their right, and a bad one opens nothing`()
+        throws
+    {
+        let users = try TemporaryFile(Self.user)
+        let file = try TemporaryFile("site: {shop.test: {password-file: \(users.path)}}")
+        let node = try gateway(file)
+        let streams = try ["shop.test", "a.shop.test"].map {
+            try TestConnection(address, request: "GET /endless", fields: [Self.login], host: $0)
+        }
+        for stream in streams { try stream.head() }
+        #expect(
+            try reload(node, file, "site: {shop.test: {password-file: /none}}").contains("/none")
+        )
+        #expect(try visit("GET /").status == 401)
+        _ = try reload(
+            node,
+            file,
+            "site: {shop.test: {password-file: \(users.path)}, a.shop.test: {allow: 10.0.0.1}}"
+        )
+        try logged(#""clientEnd":"excluded""#)
+        streams[0].endSending()
+        try logged(#""clientEnd":"closed""#)
+    }
+
+    @Test func `text is compressed, and a stream is not held back`() throws {
+        _ = try gateway(TemporaryFile("site: {shop.test: {compress: true}}"))
+        let curl = ["--silent", "--compressed", "--noproxy", "*", "--header", "Host: shop.test"]
+        let sizes = try TestProgram(installed: "curl").run(
+            curl + ["--write-out", "%{size_download}", "http://\(address)/large"]
+        ).output
+        let isRight = sizes.utf8.starts(with: Self.text.utf8)
+        #expect(
+            isRight
+                && Int(sizes.suffix(10).drop { $0 != "\n" }.dropFirst()) ?? .max < Self.text.utf8
+                    .count / 3
+        )
+        let padding: String = "X-Pad: " + String(repeating: "x", count: 2_000)
+        let short = try visit("GET /", "Accept-Encoding: gzip", padding)
+        #expect(short.bytes.starts(with: [0x1F, 0x8B]) && short.bytes.count < 500)
+        #expect(try visit("GET /", padding).fields["vary"] == "Accept-Encoding")
+        let stream = try TestConnection(
+            address,
+            request: "GET /endless",
+            fields: ["Accept-Encoding: gzip"],
+            host: "shop.test"
+        )
+        #expect(try stream.head().contains("Content-Encoding: gzip"))
+        // The marker of zlib's flush.
+        #expect(try stream.chunk().suffix(4) == [0, 0, 0xFF, 0xFF])
+    }
+
+    @Test(arguments: [
+        (
+            "a.test:\n    max_body: 1",
+            "FILE:5: site: unknown key \"max_body\"; did you mean \"max-body\""
+        ),
+        ("b.test: {buffer: false}", "matches nothing"),
+        ("c.test/y: {buffer: false}", "matches nothing"),
+        ("a.test:\n    header:\n      X-A: b\n      Content-Length: 1", "FILE:7: site: the header"),
+        ("a.test: {header: {X-A: \"b\\nc\"}}", "not a header"),
+        ("a.test: {allow: []}", "allow is empty"),
+        ("a.test: {password-file: }", "is empty"), ("a.test: {allow: office}", "not a network"),
+        ("a.test: {max-body: 1M}", "4KiB"), ("a.test: {timeout: 48h}", "out of range"),
+        ("https://a.test: {buffer: no}", "without http://"), ("a.test: 5", "lines like"),
+    ])
+    func `a wrong rule gets its line and a remedy`(rule: String, words: String) throws {
+        let file = "public-listen: :80\npublish: {a.test: web, c.test/x: web}\nsite:\n  " + rule
+        let sentence = try #require(try Settings.refusal(file: file)).sentence
+        #expect(sentence.contains(words), "\(sentence)")
+    }
+
+    @Test(arguments: [
+        ("", "has no user"), ("ann", ":1: not like"), ("\nann:secret", ":2: libcrypt cannot check"),
+        ("ann:$apr1$abcdefgh$0123456789abcdefghijkl", "htpasswd -B"),
+        (String(user.dropLast()), "cannot check"),
+        (user + "\n" + user, ":2: the user stands twice"),
+        (user.replacing("$04$", with: "$20$"), "cost"),
+    ])
+    func `a password file that cannot be used is refused`(text: String, words: String) throws {
+        let users = try TemporaryFile(text)
+        let flags = [
+            "--public-listen", ":80", "--publish", "a=web", "--site",
+            "a password-file=\(users.path)",
+        ]
+        #expect(try Settings.refusal(flags)?.sentence.contains(words) == true)
+    }
+
+    @Test func `a variable keeps the commas of a header`() {
+        let texts = [
+            "a.test header=Cache-Control: public, max-age=5", "a.test/x allow=10.0.0.1, ::1",
+            "b buffer=no",
+        ]
+        #expect(SiteRuleText.split(texts.joined(separator: ",")) == texts)
+    }
+}

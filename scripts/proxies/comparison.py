@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sends each exchange through all proxies, and finds where pingd differs from all the others."""
+
+from collections.abc import Callable
+from typing import Any
+
+from application import Application
+from exchanges import Exchange
+from fronts import OWN, PEERS
+from visitors import visit
+
+# What the client has seen, and what the application has seen.
+Outcome = dict[str, Any]
+# Why pingd may differ, and a test of the exchange, the side, pingd's outcome and the others'.
+REASONS: dict[str, Callable[[Exchange, str, Any, Any], bool]] = {
+    "a response that breaks off before any of it has left becomes a 502":
+        lambda plan, side, own, theirs: side == "client" and own == (502, "of the proxy")
+        and plan.breaks != "" and theirs[1] == "broken",
+    "an idempotent request is repeated once if its connection closes without a response":
+        lambda plan, side, own, theirs: side == "application" and plan.breaks == "before-head"
+        and own[:1] == theirs,
+}
+
+
+def outcome(application: Application, port: int, plan: Exchange) -> Outcome:
+    target, noted = application.expect(plan)
+    seen = visit(port, plan, target)
+    noted.arrived.wait(1)
+    return {"client": seen, "application": tuple(noted.requests)}
+
+
+def wrongs(plan: Exchange, own: Outcome) -> list[str]:
+    """What pingd must never do, whatever the others do."""
+    bodies = [body for _, body in own["application"]]
+    status, body = own["client"] or (0, "")
+    is_calm = plan.ending == "waits" and not plan.breaks
+    checks = {
+        "a body was changed": "wrong" in (*bodies, body),
+        "a client waited in vain": body == "late",
+        "a request that is not idempotent ran twice":
+            len(bodies) > 1 and plan.method in ("POST", "PATCH", "PROPFIND"),
+        "a complete request did not arrive": plan.ending != "breaks-upload" and "whole" not in bodies,
+        "a broken upload did not arrive as such":
+            plan.ending == "breaks-upload" and bodies != ["broken"],
+        "an exchange without a fault failed":
+            is_calm and (status, body) != (101 if plan.upgrades else plan.status, "whole"),
+    }
+    return [wrong for wrong, is_so in checks.items() if is_so]
+
+
+def compare_once(application: Application, plan: Exchange) -> tuple[list[str], set[str], set[str]]:
+    """Returns what is wrong, the unexplained differences, and the reasons of the others."""
+    own = {name: outcome(application, port, plan) for name, port in OWN.items()}
+    theirs = [outcome(application, port, plan) for port in PEERS.values()]
+    wrong = [f"{name}: {text}: {seen}" for name, seen in own.items() for text in wrongs(plan, seen)]
+    differences, reasons = set(), set()
+    for side, agreed in theirs[0].items():
+        if any(other[side] != agreed for other in theirs):
+            continue
+        for name, seen in own.items():
+            if seen[side] == agreed:
+                continue
+            fitting = {reason for reason, fits in REASONS.items()
+                       if fits(plan, side, seen[side], agreed)}
+            reasons |= fitting
+            if not fitting:
+                differences.add(f"{name}: the {side} has {seen[side]}, and otherwise {agreed}")
+    return wrong, differences, reasons
+
+
+def compare(application: Application, plan: Exchange) -> tuple[list[str], set[str]]:
+    """A difference counts if it comes again in two more tries: endings race in every proxy."""
+    wrong, differences, reasons = compare_once(application, plan)
+    for _ in range(2):
+        if differences:
+            more, again, _ = compare_once(application, plan)
+            wrong += more
+            differences &= again
+    return wrong + sorted(differences), reasons
