@@ -137,16 +137,16 @@ struct QueueClients {
         let damaged = disk.records(after: nil, limit: .max).first {
             $0.isDamaged && $0.job.queue == queue
         }
-        if let id = dead {
-            let isDiscarded = cluster.chance.index(below: 3) == 0
-            if isDiscarded { finished.insert(id) }
-            ask(.endDead([id], isDiscarded: isDiscarded), in: queue, for: .operate, in: &cluster)
-        } else if let id = damaged?.job.id,
-            cluster.nodes.allSatisfy({ $0.disk.payload(id) == nil || !$0.isRunning }), !isSending
+        if let id = damaged?.job.id, !isSending,
+            cluster.nodes.allSatisfy({ $0.disk.payload(id) == nil || !$0.isRunning })
         {
             // A cancellation asks every member; this token reaches the one that has the job.
             let token = LeaseToken(job: id, lease: 0, member: node.name)
             ask(.acknowledge([token]), in: queue, for: .operate, in: &cluster)
+        } else if let id = dead {
+            let isDiscarded = cluster.chance.index(below: 3) == 0
+            if isDiscarded { finished.insert(id) }
+            ask(.endDead([id], isDiscarded: isDiscarded), in: queue, for: .operate, in: &cluster)
         }
     }
 

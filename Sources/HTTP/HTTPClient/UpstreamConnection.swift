@@ -145,7 +145,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         guard !isClosed else { return }
         let hasHungUp = readiness.contains(.hangUp)
         if isConnecting {
-            guard !hasHungUp || tls != nil else { return connectFailed() }
+            guard !hasHungUp || tls != nil else {
+                let words: String? = socket.pendingError()?.description
+                return giveUpConnecting(.unreachable(words ?? "the connection was not made"))
+            }
             guard isSecured() else { return }
             isConnecting = false
             guard let exchange else { return close() }
@@ -169,11 +172,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             watched = nil
         }
         endTurn()
-    }
-
-    private func connectFailed() {
-        let words: String? = socket.pendingError()?.description
-        giveUpConnecting(.unreachable(words ?? "the connection was not made"))
     }
 
     /// Carries the TLS handshake on, if there is one; returns whether it is complete.

@@ -19,7 +19,7 @@ import Testing
 
             init(_ loop: EventLoop, _ upload: Upload) { (self.loop, self.upload) = (loop, upload) }
 
-            var departure: Departure? { .closed }
+            var departure: ClientEnd? { .closed }
             var takesDirectContent: Bool { false }
             var directSocket: Int32? { nil }
             func perform(_ action: StreamedExchange.Action) {}

@@ -110,7 +110,7 @@ import Testing
             }
             Self.address.translate(&fields, of: "/")
             let heard = Array("a=".utf8) + value + Array("; Path=/proxy/n%201/".utf8)
-            #expect(fields.range(of: "set-cookie").map { Array(fields.storage[$0]) } == heard)
+            #expect(fields.range(of: .setCookie).map { Array(fields.storage[$0]) } == heard)
         }
     }
 

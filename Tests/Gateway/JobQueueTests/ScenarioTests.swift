@@ -18,6 +18,12 @@ import Testing
         #expect(results.contains { $0.lostDisks > 0 })
     }
 
+    /// An unnoticed return, a slow inquiry, and a new primary that seems to lack a job.
+    @Test(.longerWhenAsked, arguments: [1_439, 3_905, 5_117, 8_409])
+    func `rare orders of events keep the promises too`(seed: UInt64) {
+        #expect(QueueScenario.run(seed: seed).violations == [])
+    }
+
     @Test func `the check notices a planted loss`() {
         let violations = QueueScenario.run(seed: 3, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })

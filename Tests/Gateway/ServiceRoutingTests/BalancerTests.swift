@@ -4,6 +4,7 @@ import Determinism
 import ServiceRouting
 import TestSupport
 import Testing
+import TextForms
 
 @Suite(.scoped) struct BalancerTests {
     private let four: Candidates = Candidates(["a", "b", "c", "d"].map { .init(InstanceKey($0)) })
@@ -36,14 +37,14 @@ import Testing
         }
     }
 
-    @Test func `a request stays at the instance that it wants until that is ejected`() throws {
+    @Test func `a request leaves the instance that it wants only for a better one`() throws {
         var balancer = Balancer(seed: 1)
         let service = try #require(ServiceName("web"))
         let wish: Affinity = .instance(InstanceDigest(of: InstanceKey("c", .standard), in: service))
         for _ in 0..<20 {
             #expect(balancer.begin(among: four, for: wish, at: start)?.member == "c")
         }
-        fail("c", times: 3, &balancer, at: start)
+        balancer.fellSilent("c", at: start)
         for _ in 0..<20 {
             #expect(balancer.begin(among: four, for: wish, at: start)?.member != "c")
         }

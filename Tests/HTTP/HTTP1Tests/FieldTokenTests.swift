@@ -14,7 +14,7 @@ import Testing
                 #expect(HeaderFields(dictionaryLiteral: (spelling, "v"))[token] == "v")
             }
             for index in name.indices {
-                for sign in ["q", "_", "\r", ""] {
+                for sign in ["z", "_", "\r", ""] where sign != name[index].lowercased() {
                     var other = name
                     other.replaceSubrange(index...index, with: sign)
                     #expect(

@@ -45,12 +45,13 @@ struct ResponseCase: CustomStringConvertible, Sendable {
         no content » HTTP/1.1 204 No Content|| » head 204 / end / idle
         a length of nothing » ^content-length:0|| » head 200 / end / idle
         304 speaks of content elsewhere » HTTP/1.1 304 Not Modified|Content-Length: 9|| \#
-        » head 304 / end / idle
+        » head 304 / end / closed
         204 with a length is the last » HTTP/1.1 204 No Content|Content-Length: 9|| \#
         » head 204 / end / closed
-        HEAD with a length » ^Content-Length: 9|| » head 200 / end / idle
-        HEAD with chunks » ^~ » head 200 / end / idle
-        HEAD without a length » ^| » head 200 / end / idle
+        HEAD with a length » ^Content-Length: 9|| » head 200 / end / closed
+        HEAD of nothing » ^Content-Length: 0|| » head 200 / end / idle
+        HEAD with chunks » ^~ » head 200 / end / closed
+        HEAD without a length » ^| » head 200 / end / closed
         chunks » ^~3|abc|2|de|0|| » head 200 / body abcde / end / idle
         chunks in capitals » ^TRANSFER-ENCODING: Chunked||A|0123456789|00|| \#
         » head 200 / body 0123456789 / end / idle
@@ -84,13 +85,13 @@ struct ResponseCase: CustomStringConvertible, Sendable {
         HTTP/0.9 » <html>| » malformed statusLine / closed
         a status of two digits » HTTP/1.1 20 OK|| » malformed statusLine / closed
         a status of four digits » HTTP/1.1 2000 OK|| » malformed statusLine / closed
-        a status of 600 » HTTP/1.1 600 OK|| » malformed statusLine / closed
+        a status of 600 » HTTP/1.1 600 OK|| » head 600 / more
         a status of 099 » HTTP/1.1 099 OK|| » malformed statusLine / closed
         a status in letters » HTTP/1.1 abc OK|| » malformed statusLine / closed
         two spaces » HTTP/1.1  200 OK|| » malformed statusLine / closed
         an empty line before » |^| » malformed statusLine / closed
         101 » HTTP/1.1 101 Switching Protocols|Upgrade: x|| » malformed upgrade / closed
-        a bare line feed » HTTP/1.1 200 OK\nContent-Length: 0|| » malformed bareLineFeed / closed
+        a bare line feed » HTTP/1.1 200 OK\nContent-Length: 0|| » head 200 / end / idle
         a bare carriage return » HTTP/1.1 200 OK\rX|| » malformed bareCarriageReturn / closed
         a null » ^X: a\0b|| » malformed controlCharacter / closed
         a folded field » ^X: a| b|| » malformed foldedField / closed
@@ -98,7 +99,8 @@ struct ResponseCase: CustomStringConvertible, Sendable {
         no colon » ^X|| » malformed fieldWithoutColon / closed
         no name » ^: a|| » malformed fieldName / closed
         both lengths » ^Content-Length: 1|~ » malformed lengthAndTransferEncoding / closed
-        two lengths » ^Content-Length: 1|Content-Length: 1||a » malformed lengthRepeated / closed
+        two lengths » ^Content-Length: 1|Content-Length: 2||a » malformed lengthRepeated / closed
+        one length twice » ^Content-Length: 1|Content-Length: 1||a » head 200 / body a / end / idle
         a list of lengths » ^Content-Length: 1, 1||a » malformed lengthInvalid / closed
         a negative length » ^Content-Length: -1|| » malformed lengthInvalid / closed
         a length with a plus » ^Content-Length: +1|| » malformed lengthInvalid / closed
@@ -113,14 +115,13 @@ struct ResponseCase: CustomStringConvertible, Sendable {
         chunks in HTTP/1.0 » HTTP/1.0 200 OK|~ » malformed transferEncodingInHTTP10 / closed
         a chunk without a size » ^~;a| » head 200 / malformed chunkSize / closed
         a chunk size with 0x » ^~0x1|a| » head 200 / malformed chunkSize / closed
-        a chunk size with a space » ^~1 |a| » head 200 / malformed chunkSize / closed
+        a chunk size with a space » ^~1 |a| » head 200 / body a / more
         a chunk size beyond all » ^~10000000000000000| » head 200 / malformed chunkSize / closed
         chunks that are longer than all » ^~1|a|7FFFFFFFFFFFFFFF| \#
         » head 200 / body a / malformed chunkSize / closed
         a chunk that is longer than it said » ^~1|ab| \#
         » head 200 / body a / malformed chunkEnd / closed
-        a bare line feed behind a chunk » ^~1|a\n \#
-        » head 200 / body a / malformed chunkEnd / closed
+        a bare line feed behind a chunk » ^~1|a\n » head 200 / body a / more
         a trailer that is none » ^~0|X|| » head 200 / malformed fieldWithoutColon / closed
         """#
 

@@ -168,12 +168,15 @@ import Testing
         }
     }
 
-    @Test func `answers without content leave the connection for the next request`() async throws {
+    @Test(arguments: [0, 1_000])
+    func `an answer without content leaves its connection in use, unless it announces some`(
+        length: Int
+    ) async throws {
         let server = try ScriptedServer { peer, _ in
             while true {
                 let head = try peer.head()
                 let status = head.hasPrefix("HEAD") ? "200 OK" : "304 Not Modified"
-                try peer.send("HTTP/1.1 \(status)\r\nContent-Length: 1000\r\n\r\n")
+                try peer.send("HTTP/1.1 \(status)\r\nContent-Length: \(length)\r\n\r\n")
             }
         }
         try await withClient(of: server.url) { client in
@@ -182,7 +185,7 @@ import Testing
                 try await asked.ends()
                 #expect(asked.content.isEmpty)
             }
-            #expect(server.connections == 1)
+            #expect(server.connections == (length == 0 ? 1 : 3))
         }
     }
 

@@ -138,7 +138,8 @@ import Testing
             "public-max-connections-per-address": "9",
             "public-redirect": "w=h", "public-page": "503=\(page.path)", "public-maintenance": "h",
             "public-proxy-protocol": "10.0.0.1", "service-sticky": "b=cookie",
-            "dns": "127.0.0.1:1", "dns-domain": "h",
+            "site": "h buffer=no", "no-public-http2": "true", "dns": "127.0.0.1:1",
+            "dns-domain": "h",
         ]
         // What must be given for others to be possible.
         let site: [String: [String]] = ["public-listen": ["1"], "publish": ["h=b"]]
@@ -154,7 +155,7 @@ import Testing
             "service-check-status": ["service": ["a=http://h"], "service-check": ["a=/"]],
             "publish": ["public-listen": ["1"]], "public-ready-path": ["public-listen": ["1"]],
             "public-redirect": site, "public-page": site, "public-maintenance": site,
-            "public-proxy-protocol": site, "service-sticky": site,
+            "public-proxy-protocol": site, "service-sticky": site, "site": site,
             "service-domain": ["proxy-listen": ["h"]],
             "delegate-protocol-min": [
                 "delegate-protocol-max": ["3"], "delegate-protocol-version": ["2"],

@@ -38,7 +38,8 @@ import Testing
         let server = try ScriptedServer { connection, _ in
             guard let request = try? connection.request() else { return }
             let start =
-                "HTTP/1.1 200 OK\r\nConnection: close\r\nServer: app\r\nContent-Type: text/plain\r\n"
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nServer: app\r\n"
+                + "Content-Type: text/plain\r\n"
             let isEndless: Bool = request.contains("/endless")
             if isEndless { try connection.send(start + "\r\nfirst") }
             if isEndless || request.contains("/hang") { return try connection.skipUntilClose() }

@@ -130,9 +130,16 @@ import Testing
         let nodes: [NodeProcess] = try cluster("cookie", b: b)
         let (atA, atB, atC) = (try cookie(of: "a"), try cookie(of: "b"), try cookie(of: "c"))
         b.stop()
-        let moved: Page = try visit(0, [atB])
+        // The cookie stays until the gateway knows that the instance is down.
+        var moved: Page = try visit(0, [atB])
+        try eventually {
+            #expect(moved.instance != "b")
+            moved = try visit(0, [atB])
+            return moved.cookie != nil
+        }
         #expect("Cookie: \(moved.cookie ?? "")" == (moved.instance == "a" ? atA : atC))
         #expect(try nodes[0].ask("POST /services/web/drain").status == 200)
+        try eventually { try visit(1, [atA]).cookie != nil }
         let drained: Page = try visit(1, [atA])
         #expect(drained.instance == "c" && "Cookie: \(drained.cookie ?? "")" == atC)
     }

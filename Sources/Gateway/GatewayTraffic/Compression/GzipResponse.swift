@@ -71,7 +71,7 @@ final class GzipResponse: StreamedListener, StreamedClient {
 
     // MARK: Towards the visitor
 
-    var departure: Departure? { client?.departure }
+    var departure: ClientEnd? { client?.departure }
     var takesDirectContent: Bool { false }
 
     func flush() { client?.flush() }

@@ -50,7 +50,7 @@ struct GzipWish {
         guard !fields.contains(.contentEncoding),
             !fields.elements(of: .cacheControl).contains("no-transform")
         else { return false }
-        // It must have the `Vary` and the tag of the response that it stands for (RFC 9110 §15.4.5).
+        // A 304 has the `Vary` and the tag of the response that it stands for (RFC 9110 §15.4.5).
         guard status != .notModified else {
             vary(&fields)
             if let tag = fields[.etag], knownTags.contains("W/" + tag) {

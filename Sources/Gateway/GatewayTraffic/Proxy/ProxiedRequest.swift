@@ -183,7 +183,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     var outlivesClient: Bool { order.front.policy != nil }
 
     /// Ends the attempt, but for a visitor only when the application has what was sent.
-    private func leave(_ departure: Departure?) {
+    private func leave(_ departure: ClientEnd?) {
         proxy.counts.failed.increment()
         record.leave(departure)
         let isWithdrawn: Bool = departure == .cancelled && order.head.length == .none

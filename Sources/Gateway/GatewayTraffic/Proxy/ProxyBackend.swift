@@ -153,9 +153,7 @@ package final class ProxyBackend: Sendable {
         // The bytes of the other protocol are no body.
         let length: ClientRequest.Length = head.isUpgrade ? .none : head.length
         var request = ClientRequest(head.method, target, fields: fields, length: length)
-        if isPublic, let time = head.fields[.pingdTimeout].flatMap({ Int($0) }), time > 0 {
-            request.timeout = min(.milliseconds(time), ProxySettings.longestTimeout)
-        }
+        if isPublic { request.timeout = Self.timeout(in: head.fields) }
         if fields.logsInConnection {
             // The address tells apart the clients of a proxy, and those of a node with 0.4.0.
             let marks: [String] = [RequestProxy.loginField, "X-Forwarded-For"].map {
@@ -164,6 +162,12 @@ package final class ProxyBackend: Sendable {
             request.loginOwner = (marks + [caller]).joined(separator: "\n")
         }
         return Admitted(request: request, upstream: upstream, address: address)
+    }
+
+    /// The `timeout` of a visitor's site.
+    private static func timeout(in fields: HeaderFields) -> Duration? {
+        guard let time = fields[.pingdTimeout].flatMap({ Int($0) }), time > 0 else { return nil }
+        return min(.milliseconds(time), ProxySettings.longestTimeout)
     }
 
     private func counted(_ refusal: ProxyRefusal) -> ProxyRefusal {

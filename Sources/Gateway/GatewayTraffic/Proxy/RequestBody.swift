@@ -53,7 +53,7 @@ struct RequestBody {
         return received <= limit
     }
 
-    /// Returns false for the end of a request for an upgrade, which does not end the other protocol.
+    /// Returns false for a request for an upgrade, whose end is not that of the other protocol.
     mutating func end() -> Bool {
         guard phase == .flowing || phase == .awaitingContinue else { return false }
         phase = .ended

@@ -61,7 +61,7 @@ struct PublicFront: ClientFront {
         return visitor?.unmapped.host
     }
 
-    /// The address by which a site admits a visitor; `nil` if a trusted proxy names none that is valid.
+    /// The address by which a site admits a visitor; `nil` if a trusted proxy's is not valid.
     static func address(
         of client: SocketAddress,
         _ fields: HeaderFields,

@@ -170,50 +170,33 @@ package final class PublicRoute: Sendable {
         guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
             return answer(request, front, .bare(.notFound), error: "not-found", .standard)
         }
-        guard let route = site.route(to: path) else {
-            return answer(
-                request,
-                front,
-                .bare(.badRequest),
-                error: "bad-request",
-                site.whole.policy
-            )
+        let found: SiteRoute? = site.route(to: path)
+        let policy: SitePolicy = (found ?? site.whole).policy
+        func reply(_ response: Response, error: String? = nil) -> StreamedReply {
+            answer(request, front, response, error: error, policy)
         }
-        let policy: SitePolicy = route.policy
+        guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
         guard let key = route.key, path.hasPrefix("/") else {
             guard site.isRedirected, path.hasPrefix("/"),
                 let target = rules.settings.redirect(of: host)
-            else { return answer(request, front, .bare(.notFound), error: "not-found", policy) }
-            let response = target.response(
-                to: request,
-                isSecure: front.isSecure,
-                upgrade: upgrade,
-                rules.settings
+            else { return reply(.bare(.notFound), error: "not-found") }
+            return reply(
+                target.response(
+                    to: request,
+                    isSecure: front.isSecure,
+                    upgrade: upgrade,
+                    rules.settings
+                )
             )
-            return answer(request, front, response, error: nil, policy)
         }
         if let upgrade, !front.isSecure, site.requiresTLS ?? rules.settings.requiresTLS(host) {
-            return answer(
-                request,
-                front,
-                upgrade.response(to: request, at: host),
-                error: nil,
-                policy
-            )
+            return reply(upgrade.response(to: request, at: host))
         }
         if !isChallenge, rules.settings.isInMaintenance(host) {
-            return answer(
-                request,
-                front,
-                rules.settings.pages.maintenance(at: host),
-                error: "maintenance",
-                policy
-            )
+            return reply(rules.settings.pages.maintenance(at: host), error: "maintenance")
         }
-        if let refusal = request.refusalOfGRPC {
-            return answer(request, front, refusal, error: "grpc", policy)
-        }
+        if let refusal = request.refusalOfGRPC { return reply(refusal, error: "grpc") }
         guard !route.isPlain else {
             return proxy.serve(request, client, front: front, to: .service(key.service), for: key)
         }

@@ -14,7 +14,7 @@ struct SiteList: Sendable {
 
     /// By host or wildcard, and by prefix; a redirected host has no routes.
     private var routes: [String: [String: Route]] = [:]
-    /// By host or wildcard, and by prefix: `SitePolicy.digests` wherever the setting `site` has a rule.
+    /// By host or wildcard, and by prefix: `SitePolicy.digests` of each place with a rule.
     private var policies: [String: [String: [String: String]]] = [:]
     /// The names with a certificate; `nil` without TLS, which a balancer in front may have.
     private var certified: Set<String>?

@@ -38,7 +38,7 @@ struct RequestRecord: Sendable {
     /// The code of the error if the application's response is missing or incomplete.
     var error: String?
     /// How the client has gone, if `error` is `clientLeft` or the protocol was another.
-    var departure: Departure?
+    var departure: ClientEnd?
     /// Explains `error`, or how the last attempt has failed.
     var reason: FailureReason?
     /// The reasons of the attempts before the last one.
@@ -56,7 +56,7 @@ struct RequestRecord: Sendable {
 
     init(_ subject: Subject) { self.subject = subject }
 
-    mutating func leave(_ departure: Departure?) {
+    mutating func leave(_ departure: ClientEnd?) {
         error = Self.clientLeft
         self.departure = departure
     }

@@ -25,7 +25,7 @@ struct Download {
     private static let openEndTime: Duration = .seconds(30)
     /// The beginnings of the types that are live if they have no length.
     ///
-    /// Their source drops what a slow viewer misses, while a spool would let the viewer fall behind.
+    /// Their source drops what a slow viewer misses; a spool would let the viewer fall behind.
     private static let liveTypes: [String] = [
         "multipart/x-mixed-replace", "video/", "audio/", "application/ogg",
     ]

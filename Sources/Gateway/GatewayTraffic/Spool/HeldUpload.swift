@@ -47,7 +47,7 @@ final class HeldUpload: StreamedListener {
         /// without being asked for.
         case collected(length: Int?, wanted: Int)
         /// No application gets the request; `after` counts the bytes that the client has sent.
-        case abandoned(after: Int, Departure?)
+        case abandoned(after: Int, ClientEnd?)
         case tooLarge(after: Int)
     }
 
@@ -71,7 +71,7 @@ final class HeldUpload: StreamedListener {
     private var isComplete: Bool = false
     /// Whether the spool has content that `next` has not got.
     private var isSpooling: Bool = false
-    fileprivate private(set) var departure: Departure?
+    fileprivate private(set) var departure: ClientEnd?
 
     /// `whenOver` runs once, and returns the listener for the client's further events.
     init(
@@ -131,7 +131,7 @@ final class HeldUpload: StreamedListener {
         next?.receive(event)
     }
 
-    private func leave(_ departure: Departure?) {
+    private func leave(_ departure: ClientEnd?) {
         self.departure = departure
         guard departure?.sparesRequest == true, received > 0 else {
             giveUp(.abandoned(after: received, departure))
@@ -234,7 +234,7 @@ private final class UploadClient: StreamedClient {
     deinit { upload.letGo() }
 
     var loop: EventLoop { client.loop }
-    var departure: Departure? { upload.departure }
+    var departure: ClientEnd? { upload.departure }
     var takesDirectContent: Bool { client.takesDirectContent }
     var directSocket: Int32? { client.directSocket }
 
@@ -248,7 +248,7 @@ private final class UploadClient: StreamedClient {
     }
 }
 
-extension Departure {
+extension ClientEnd {
     /// Whether the application is to get what the visitor has sent.
     var sparesRequest: Bool { ![.malformed, .excluded, .stopped].contains(self) }
 }

@@ -288,7 +288,11 @@ package struct JobExchange: Sendable {
         var copied: [Job.ID] = []
         for (sent, answer) in zip(call.jobs, reply.answers) {
             guard var record = try table.record(sent.id) else { continue }
-            let state = replica.merge(answer, to: sent, into: &record, at: now)
+            var state = replica.merge(answer, to: sent, into: &record, at: now)
+            // The member has become the primary since the call.
+            if state == .lacking, record.job.primary == member, sent.primary != member {
+                state = .behind
+            }
             replica.note(state, of: (member, reply.run), in: &record, at: now)
             if answer != .lacking, record.job.keepers.contains(member),
                 sent.settings == nil || state == .current

@@ -30,6 +30,10 @@ struct Replica: Sendable {
     /// Gives the record a later value of its job, which every other copy must get.
     func replace(_ record: inout JobRecord, by job: Job, at now: Instant) {
         let former: JobHistory = record.job.history
+        // A new primary had the job when it became that, so it must not be overruled as lacking.
+        if job.primary != record.job.primary, record[job.primary]?.state == .lacking {
+            record[job.primary]?.state = .behind
+        }
         record.job = job
         record.job.history.complete(from: former)
         if job.state == .done { record.job.finish(at: job.history.since ?? now) }

@@ -130,6 +130,24 @@ extension Span<UInt8> {
         return index
     }
 
+    /// The index of the first colon; the end of `range` if there is none.
+    @inline(__always)
+    func firstColon(in range: Range<Int>) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var index: Int = range.lowerBound
+        while index &+ 8 <= range.upperBound {
+            let word = UInt64(
+                littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self)
+            )
+            let colons: UInt64 = word ^ (ones &* 0x3A)
+            let found: UInt64 = (colons &- ones) & ~colons & (ones &* 0x80)
+            if found != 0 { return index &+ found.trailingZeroBitCount / 8 }
+            index &+= 8
+        }
+        while index < range.upperBound, self[index] != UInt8(ascii: ":") { index &+= 1 }
+        return index
+    }
+
     /// Whether the bytes in `range` may be the value of a field.
     func isFieldValue(_ range: Range<Int>) -> Bool {
         var index: Int = firstControl(from: range.lowerBound, to: range.upperBound)

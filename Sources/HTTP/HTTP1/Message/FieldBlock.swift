@@ -29,7 +29,7 @@ package struct FieldBlock {
 
     package init() {}
 
-    /// Adds a field; returns false if the block is so far beyond the limits that it gets no response.
+    /// Adds a field; returns false if the block is too far beyond the limits for a response.
     ///
     /// One byte can stand for a field of 4 KiB, so the limits must hold before the block has ended.
     package mutating func add(_ name: Bytes, _ value: Bytes, within limits: HTTPLimits) -> Bool {

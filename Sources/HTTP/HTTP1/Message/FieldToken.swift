@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The name of a field that a proxy looks for, or that most heads have; a field gets it when parsed.
+/// The name of a field that a proxy looks for, or that most heads have; the parser sets it.
 ///
 /// A search for a token, and a filter by `FieldNames`, then test one bit instead of all names.
 package enum FieldToken: UInt8, CaseIterable, Sendable {
@@ -115,7 +115,7 @@ package enum FieldToken: UInt8, CaseIterable, Sendable {
         return table
     }()
 
-    /// `name` must have only letters, digits and hyphens.
+    /// `name` must have no carriage return, which would pass for a hyphen.
     init(plain name: borrowing Span<UInt8>) {
         self = .other
         guard name.count >= 2 else { return }
@@ -136,7 +136,7 @@ package enum FieldToken: UInt8, CaseIterable, Sendable {
         return UInt8(truncatingIfNeeded: name.byteCount) &* 31 &+ first &* 7 &+ last
     }
 
-    /// Compares two bytes at once; among letters, digits and hyphens, only case changes bit 5.
+    /// Compares two bytes at once; the cases of a letter differ only in bit 5.
     @inline(__always)
     private func isCalled(_ other: RawSpan) -> Bool {
         let own: StaticString = name

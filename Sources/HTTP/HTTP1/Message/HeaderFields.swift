@@ -299,9 +299,18 @@ struct FieldLine: Equatable {
     init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
         let first = bytes[range.lowerBound]
         guard first != ASCII.space, first != ASCII.tab else { throw .badRequest(.foldedField) }
-        let (length, isAlias): (Int, Bool) = NameKind.token(startOf: bytes.extracting(range))
-        let colon: Int = range.lowerBound + length
-        self.isAlias = isAlias
+        var colon: Int = bytes.firstColon(in: range)
+        // A name with a token needs no check of its characters.
+        token = FieldToken(plain: bytes.extracting(range.lowerBound..<colon))
+        if token == .other {
+            let name: (length: Int, isAlias: Bool) = NameKind.token(
+                startOf: bytes.extracting(range)
+            )
+            colon = range.lowerBound + name.length
+            isAlias = name.isAlias
+        } else {
+            isAlias = false
+        }
         guard colon < range.upperBound else { throw .badRequest(.fieldWithoutColon) }
         guard bytes[colon] == UInt8(ascii: ":") else {
             let isSpace = bytes[colon] == ASCII.space || bytes[colon] == ASCII.tab
@@ -309,7 +318,6 @@ struct FieldLine: Equatable {
         }
         guard colon > range.lowerBound else { throw .badRequest(.fieldName) }
         name = range.lowerBound..<colon
-        token = isAlias ? .other : FieldToken(plain: bytes.extracting(name))
         value = bytes.trimmed(colon + 1..<range.upperBound)
     }
 }

@@ -119,13 +119,15 @@ extension HeaderFields {
 
     /// The fields that `Connection` names, without those that are never forwarded.
     var connectionOptions: Set<[UInt8]> {
+        guard contains(.connection) else { return [] }
         var options: Set<[UInt8]> = []
         let span = storage.span
         for entry in entries where entry.token == .connection {
             var start = entry.value.lowerBound
             while let option = span.nextListElement(from: &start, to: entry.value.upperBound) {
                 // `close` is no field.
-                guard Self.hopByHop.index(of: span.extracting(option)) == nil,
+                guard !span.holdsIgnoringCase("keep-alive", at: option),
+                    Self.hopByHop.index(of: span.extracting(option)) == nil,
                     !span.holdsIgnoringCase("close", at: option)
                 else { continue }
                 options.insert(storage[option].map(ASCII.lowercased))

@@ -91,7 +91,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
                 handleEvents()
             }
         } catch {
-            return close(Departure(error))
+            return close(ClientEnd(error))
         }
         if untilEnd { socket.mayHaveLeft = true }
         if socket.tls?.hasEnded == true { close(.closed) }
@@ -219,13 +219,13 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     func turnEnds() {
         isScheduled = false
         guard !isClosed else { return }
-        guard let hasMore = write() else { return close(Departure(socket.stream.pendingError())) }
+        guard let hasMore = write() else { return close(ClientEnd(socket.stream.pendingError())) }
         guard !isClosed else { return }
         do throws(Errno) {
             if !hasMore, connection.isOver { try linger() }
             try socket.watch(reads: true, writes: hasMore)
         } catch {
-            return close(Departure(error))
+            return close(ClientEnd(error))
         }
         socket.arm(nextDeadline, for: self)
         let held: Int = heldBytes + connection.unsentCount + output.count
@@ -357,11 +357,11 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         try socket.endWriting()
     }
 
-    private func closeStreams(_ departure: Departure) {
+    private func closeStreams(_ departure: ClientEnd) {
         for stream in exchange(&streams, with: [:]).values { stream.close(departure) }
     }
 
-    func close(_ departure: Departure) {
+    func close(_ departure: ClientEnd) {
         guard !isClosed else { return }
         phase = .closed
         socket.close(isOrderly: output.isEmpty)

@@ -210,20 +210,20 @@ final class HTTP2Stream: ExchangeOwner {
         respond(server.router.problem(ServerProblem(.timeout)), note)
     }
 
-    func reset(_ cause: StreamReset, _ departure: Departure) {
+    func reset(_ cause: StreamReset, _ departure: ClientEnd) {
         isReset = true
         connection.reset(id, cause)
         leave(departure)
     }
 
     /// Ends the stream; its handler may go on with what has arrived.
-    func close(_ departure: Departure) {
+    func close(_ departure: ClientEnd) {
         leave(departure)
         _ = takeArrived()
         session.freeWindow += Swift.exchange(&extraWindow, with: 0)
     }
 
-    private func leave(_ departure: Departure) {
+    private func leave(_ departure: ClientEnd) {
         guard let exchange else { return }
         if exchange.listener?.outlivesClient == true {
             credit = .max

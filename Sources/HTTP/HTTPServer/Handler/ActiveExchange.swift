@@ -20,7 +20,7 @@ final class ActiveExchange: StreamedClient {
     private(set) var listener: (any StreamedListener)?
     fileprivate private(set) var owner: (any ExchangeOwner)?
     private let actions: ActionQueue
-    private(set) var departure: Departure?
+    private(set) var departure: ClientEnd?
     /// Counts the request against its limits for as long as the listener works for it.
     var permit: StreamPermit?
     private var timeout: Duration
@@ -51,7 +51,7 @@ final class ActiveExchange: StreamedClient {
 
     func receive(_ event: StreamedEvent) { listener?.receive(event) }
 
-    func leave(_ departure: Departure) {
+    func leave(_ departure: ClientEnd) {
         self.departure = departure
         receive(.left)
     }

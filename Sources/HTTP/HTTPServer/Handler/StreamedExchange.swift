@@ -80,7 +80,7 @@ package enum StreamedEvent: Equatable, Sendable {
 }
 
 /// Why a request has lost its client; the raw values are words of the access log.
-package enum Departure: String, CaseIterable, Sendable {
+package enum ClientEnd: String, CaseIterable, Sendable {
     /// The client has closed its connection.
     case closed
     /// The client has reset its connection.
@@ -133,7 +133,7 @@ extension StreamedListener {
 package protocol StreamedClient: AnyObject {
     var loop: EventLoop { get }
     /// `nil` before `StreamedEvent.left`.
-    var departure: Departure? { get }
+    var departure: ClientEnd? { get }
     /// Queues an action until the end of the turn, so that no event comes from within this call.
     func perform(_ action: StreamedExchange.Action)
     /// Carries the queued actions out now; events may come from within this call.

@@ -196,7 +196,7 @@ extension Session: ExchangeOwner {
     }
 
     /// Ends the exchange, because the client has disconnected or its body is malformed.
-    func forgetExchange(_ departure: Departure) {
+    func forgetExchange(_ departure: ClientEnd) {
         guard let exchange else { return }
         if !exchange.hasBegun { server.countDeparture(exchange.note) }
         exchange.leave(departure)

@@ -83,7 +83,7 @@ final class Session: ServedConnection, DeadlineHandler {
     /// Has the system reset the connection if the process is killed during the response.
     func resetIfKilled() { if connection.closeWouldHideLoss { socket.stream.resetAtClose() } }
 
-    func close(_ departure: Departure) {
+    func close(_ departure: ClientEnd) {
         guard !isClosed else { return }
         isClosed = true
         if connection.endsWithClose { socket.stream.resetAtClose(connection.closeWouldHideLoss) }
@@ -98,7 +98,7 @@ final class Session: ServedConnection, DeadlineHandler {
         server.remove(socket)
     }
 
-    private func closeBroken() { close(Departure(socket.stream.pendingError())) }
+    private func closeBroken() { close(ClientEnd(socket.stream.pendingError())) }
 
     // MARK: Bytes
 
@@ -124,7 +124,7 @@ final class Session: ServedConnection, DeadlineHandler {
                 }
             }
         } catch {
-            return close(Departure(error))
+            return close(ClientEnd(error))
         }
         if untilEnd { socket.mayHaveLeft = true }
         if !isClosed, socket.tls?.hasEnded == true { receiveEnd() }
@@ -199,12 +199,12 @@ final class Session: ServedConnection, DeadlineHandler {
         if connection.peerHasEnded, endsWithClient { return close(.closed) }
         let state = connection.endTurn(&server.buffers)
         count(state)
-        if state.demand.ending == .both { return close(Departure(state, of: connection)) }
+        if state.demand.ending == .both { return close(ClientEnd(state, of: connection)) }
         do throws(Errno) {
             if state.demand.ending == .sending { try socket.endWriting() }
             try socket.watch(reads: state.demand.reads, writes: state.demand.writes)
         } catch {
-            return close(Departure(error))
+            return close(ClientEnd(error))
         }
         arm(state.deadline)
         if state.demand.writes || !server.slowReaders.isEmpty {
@@ -333,7 +333,7 @@ final class Session: ServedConnection, DeadlineHandler {
     func deadlineHasCome() { endWhatIsOverdue() }
 }
 
-extension Departure {
+extension ClientEnd {
     /// Why a connection demands its close.
     fileprivate init(_ state: ConnectionState, of connection: borrowing ServerConnection) {
         self =

@@ -23,7 +23,7 @@ protocol ServedConnection: ReadinessHandler {
     func finish(mayBegin: Bool)
     /// Answers the open requests as if they had timed out, because the server ends.
     func cutOff()
-    func close(_ departure: Departure)
+    func close(_ departure: ClientEnd)
 }
 
 /// A client's socket, with its TLS, its events and its timer; it knows nothing of HTTP.
@@ -128,7 +128,7 @@ final class ClientSocket {
     }
 }
 
-extension Departure {
+extension ClientEnd {
     /// The cause of a broken connection; `error` is `nil` if the system names none.
     init(_ error: Errno?) {
         self = [ETIMEDOUT, EHOSTUNREACH, ENETUNREACH].contains(error?.code) ? .vanished : .reset

@@ -105,7 +105,7 @@ final class Handshake: ServedConnection, DeadlineHandler {
     func finish(mayBegin: Bool) { if !mayBegin { close(.stopped) } }
     func cutOff() {}
 
-    func close(_ departure: Departure) {
+    func close(_ departure: ClientEnd) {
         guard !exchange(&isOver, with: true) else { return }
         socket.close(isOrderly: false)
         server.remove(socket)

@@ -31,8 +31,9 @@ enum PublicSettingGroup: SettingGroup {
             ),
         Setting(SiteRuleText.setting, \.published.rules, rules).reloadable
             .help(
-                "A rule for a published host, or a path of it: \"example.com/git timeout=10m\"; repeatable. "
-                    + "The keys are allow, buffer, compress, header, max-body, password-file and timeout."
+                "A rule for a published host, or a path of it: "
+                    + "\"example.com/git timeout=10m\"; repeatable. The keys are allow, buffer, "
+                    + "compress, header, max-body, password-file and timeout."
             ),
         Setting("public-page", \.published.pages, .list("status=path", SiteOptions.pages))
             .reloadable

@@ -65,7 +65,8 @@ enum SiteRuleText {
             throw SettingError(
                 "\(words[0].quoted) is not a host with an optional plain path",
                 nextStep:
-                    "write it like example.com or example.com/api, in ASCII and without http:// and port"
+                    "write it like example.com or example.com/api, "
+                    + "in ASCII and without http:// and port"
             )
         }
         return (place, pair[0], pair[1])
