@@ -116,6 +116,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("DNS", "TextForms"),
         module("ACME", "GatewayAPI", "JSONText", "TextForms"),
         module("JobQueue", "Determinism", "TextForms", "Wire"),
+        module("SQS", "JobQueue", "GatewayAPI", "HTTP1", "JSONText", "TextForms"),
         module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
         module("MessageBuffers", "BoundedCollections", "Determinism", "Messaging", deque),
         module("OutboxProtocol", "Determinism", deque, heap),
@@ -160,6 +161,13 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             ]
         ),
         .target(
+            name: "GatewaySQS",
+            dependencies: [
+                "GatewayMessages", "GatewayRequests", "GatewayAPI", "HTTP1", "HTTPServer",
+                "JSONText", "JobQueue", "Reactor", "SQS", "TLS", "TextForms", "WireSecurity",
+            ]
+        ),
+        .target(
             name: "GatewayTraffic",
             dependencies: [
                 "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
@@ -182,7 +190,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "Gateway",
             dependencies: [
                 "GatewayCluster", "GatewayHealth", "GatewayMessages", "GatewayRequests",
-                "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText",
+                "GatewaySQS", "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer",
+                "JSONText",
                 "Journal", "Memberlist", "Messaging", "Reactor", "Serf", "TLS",
                 "MessageBuffers", "ServiceRouting", "TextForms", "WireSecurity", "Findings",
                 logging,
@@ -263,6 +272,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("Findings", "Findings", "LinkDiagnosis"),
         tests("DNS", "DNS"),
         tests("ACME", "ACME"),
+        tests("SQS", "SQS", "WireSecurity", "TLS"),
         tests("JobQueue", "JobSimulation"),
         tests("MessageBuffers", "MessageBuffers"),
         tests("OutboxProtocol", "OutboxSimulation"),
@@ -285,6 +295,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
             "DNS",
             "Inspection",
             "JobQueue",
+            "SQS",
             "ACME",
             "LinkDiagnosis",
             "ServiceRouting",

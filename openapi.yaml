@@ -6413,7 +6413,7 @@ components:
     JobAttributes:
       type: object
       description: >-
-        Texts beside the payload, with 8 KiB together. A name has 1 to 256 letters, digits, `.`, `-`
+        Texts beside the payload, with 64 KiB together. A name has 1 to 256 letters, digits, `.`, `-`
         and `_`.
       maxProperties: 16
       additionalProperties: { type: string }
@@ -6519,6 +6519,7 @@ components:
         ttl: { type: string }
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         backoff: { type: string }
+        sqsWait: { type: string, description: How long a poll through SQS waits that names no time. }
         paused: { type: boolean, description: Whether workers get no jobs. }
         copies: { type: integer, minimum: 1, maximum: 2, description: 'After a change, the disks that have it.' }
     QueueSettingsChange:
@@ -6531,6 +6532,7 @@ components:
         ttl: { type: [string, 'null'] }
         attempts: { type: [integer, 'null'], minimum: 1, maximum: 10000 }
         backoff: { type: [string, 'null'] }
+        sqsWait: { type: [string, 'null'], description: From `0s` to `20s`. }
         paused: { type: [boolean, 'null'] }
     JobFailureReport:
       type: object

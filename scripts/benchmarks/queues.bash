@@ -72,12 +72,13 @@ run_queue_cluster() {
         elif [[ $1 == nats ]]; then
             run_nats "node$i" "$i" $(((i + 1) % 3)) $(((i + 2) % 3))
         else
-            PINGD_DATA_DIR=$scratch/stores/node$i run pingd "node$i" "$i" "$base"
+            PINGD_SQS=127.0.0.1:$((base + to_http + 20 + i)) \
+                PINGD_DATA_DIR=$scratch/stores/node$i run pingd "node$i" "$i" "$base"
             wait_ready $((base + to_http + i)) /readyz
         fi
     done
     for i in 0 1 2; do
-        [[ $1 != pingd ]] || wait_for 10 knows_all $((base + to_http + i)) 3
+        [[ $1 != pingd && $1 != sqs ]] || wait_for 10 knows_all $((base + to_http + i)) 3
     done
     ask_goqueues "$1" -mode prepare -replicas "${2:-2}"
 }
@@ -116,6 +117,37 @@ measure_queue-keys() {
     cycle_jobs "$1" 64 1 -keys > "$scratch/single"
     sed 's/^/batches-/' "$scratch/batches"
     sed 's/^/single-/' "$scratch/single"
+}
+
+# SDKs give each send a key, so the API gets one too.
+measure_queue-sqs() {
+    local kind=sqs
+    [[ $1 != api ]] || kind=pingd
+    cycle_jobs "$kind" 64 10 -keys > "$scratch/batches"
+    cycle_jobs "$kind" 64 1 -keys > "$scratch/single"
+    sed 's/^/batches-/' "$scratch/batches"
+    sed 's/^/single-/' "$scratch/single"
+}
+
+all_private_kib() {
+    local pid
+    for pid in "${started[@]}"; do private_kib "$pid"; done | awk '{ sum += $1 } END { print sum }'
+}
+
+# Each poll begins once within the 20 s that are measured.
+measure_queue-polls() {
+    local memory before poller
+    run_queue_cluster sqs
+    memory=$(all_private_kib)
+    ask_goqueues sqs -mode poll -clients 5000 -for 30s &
+    poller=$!
+    sleep 10
+    before=$(family_ticks)
+    sleep 20
+    echo "cpu $((($(family_ticks) - before) * 5000 / $(getconf CLK_TCK)))e-3"
+    echo "private $((($(all_private_kib) - memory) / 1024))"
+    wait "$poller"
+    end_all_nodes
 }
 
 measure_queue-delay() {

@@ -168,6 +168,13 @@ ROWS = [
     *queue_rows("one job a request, 64 clients", "queue-single", "", 0.75),
     *queue_rows("batches with idempotency keys", "queue-keys", "batches-", 0.8),
     *queue_rows("one job a request with a key", "queue-keys", "single-", 0.75),
+    Row("SQS, ten jobs a request, CPU for a job", "queue-sqs", "batches-cpu", "us", "api",
+        ratio_at_most=1.2),
+    Row("SQS, one job a request, CPU for a job", "queue-sqs", "single-cpu", "us", "api",
+        ratio_at_most=1.2),
+    Row("SQS, 5,000 waiting polls, memory that they add", "queue-polls", "private", "MiB",
+        at_most=100),
+    Row("the same, CPU of three nodes in percent of a core", "queue-polls", "cpu", ""),
     Row("job to an idle worker, p50 (other: durable message)", "queue-delay", "job-p50", "ms",
         "pingd", "message-p50", ratio_at_most=1.5),
     Row("the same, p99", "queue-delay", "job-p99", "ms", "pingd", "message-p99"),
@@ -314,7 +321,8 @@ ROWS = [
 ]
 # What is better when it is more; of everything else less is.
 GAINS = ("rate", "pings", "detoured")
-NAMES = {"go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
+NAMES = {"api": "the HTTP API",
+         "go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
          "nats": "NATS", "postgres": "PostgreSQL", "haproxy": "haproxy",
          "unwatched": "no crash detection", "caddy": "Caddy", "plain": "no rules",
          "direct": "no detours", "straight": "straight connection",

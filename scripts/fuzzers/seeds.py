@@ -319,6 +319,23 @@ def blocks():
     return [head + rest for rest in (b"", b"cookie\0a=1\0cookie\0b=2", b"content-length\0005")]
 
 
+def sqs_requests():
+    message = ('"MessageBody":"a","DelaySeconds":1,"MessageAttributes":{"a.b":{"DataType":"Binary.c",'
+               '"BinaryValue":"AP8="},"n":{"DataType":"Number","StringValue":"1e3"}}')
+    for action, members in {
+        "SendMessage": message,
+        "SendMessageBatch": '"Entries":[{"Id":"a",%s},{"Id":"b","MessageBody":"b"}]' % message,
+        "ReceiveMessage": '"MaxNumberOfMessages":10,"WaitTimeSeconds":2,"AttributeNames":["All"]',
+        "ChangeMessageVisibilityBatch":
+            '"Entries":[{"Id":"a","VisibilityTimeout":0,"ReceiptHandle":"%s.1.61"}]' % ("0" * 32),
+        "SetQueueAttributes": '"Attributes":{"DelaySeconds":"5","FifoQueue":"false"}',
+    }.items():
+        yield ('%s\n{"QueueUrl":"http://a/0/q",%s}' % (action, members)).encode()
+    yield b'CreateQueue\n{"QueueName":"q","tags":{}}'
+    yield (b"Credential=a/20260102/r/sqs/aws4_request,SignedHeaders=host;x-amz-date;x-amz-target,"
+           b"Signature=" + b"0" * 64 + b",20260102T030405Z")
+
+
 def proxy_headers():
     yield b"PROXY TCP4 192.0.2.1 10.0.0.1 50000 443\r\nGET"
     yield b"PROXY TCP6 2001:db8::1 ::ffff:10.0.0.1 50000 443\r\n"
@@ -400,6 +417,7 @@ TARGETS = {
     "snappy": snappy, "answer": answers, "state": states, "services": services,
     "record": records, "jobs": jobs, "proxy-header": proxy_headers, "acme": orders,
     "block": blocks,
+    "sqs": sqs_requests,
 }
 
 

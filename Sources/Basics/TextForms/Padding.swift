@@ -27,5 +27,23 @@ extension UnsignedInteger {
 extension Sequence<UInt8> {
     /// Two lower-case hexadecimal digits for each byte.
     @inlinable
-    package var hexadecimal: String { map { $0.hexadecimal(digits: 2) }.joined() }
+    package var hexadecimal: String {
+        var text: [UInt8] = []
+        text.append(inHexadecimal: self)
+        return String(decoding: text, as: UTF8.self)
+    }
+}
+
+extension [UInt8] {
+    @inlinable
+    package mutating func append(inHexadecimal bytes: some Sequence<UInt8>) {
+        func digit(_ value: UInt8) -> UInt8 {
+            value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10
+        }
+        reserveCapacity(64)
+        for byte in bytes {
+            append(digit(byte >> 4))
+            append(digit(byte & 15))
+        }
+    }
 }

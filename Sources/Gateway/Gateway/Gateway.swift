@@ -5,6 +5,7 @@ import GatewayCluster
 import GatewayHealth
 import GatewayMessages
 package import GatewayRequests
+import GatewaySQS
 package import GatewayTraffic
 import HTTP1
 import HTTPServer
@@ -48,6 +49,11 @@ package final class Gateway: Sendable {
         }
         for name in settings.hosts where !HostName.isValid(name) { throw .invalidHostName(name) }
         try validate(settings.listen, settings)
+        do throws(GatewayStartError) {
+            if let listener = settings.sqs { try validate(listener, settings) }
+        } catch {
+            throw .ofSQS(error)
+        }
         switch settings.proxyPlace {
         case .api: return
         case .host(let name):
@@ -110,6 +116,9 @@ package final class Gateway: Sendable {
             if case .listener(let address) = core.settings.proxyPlace {
                 all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
             }
+            if let address = core.settings.sqs {
+                all.append(try GatewayListener(.sqs, on: address, node.sqs.routes, core))
+            }
             node.certificates.adopt(published)
             for listener in published.listeners where listener.isSecure {
                 let routes: Router = node.sites.router(redirect: nil)
@@ -154,6 +163,7 @@ package final class Gateway: Sendable {
         try Self.validate(settings)
         core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
         core.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
+        core.node?.sqs.admission.replace(with: AccessPolicy(forSQSOf: settings))
         core.history.keep(settings.retention)
         if let published { core.node?.certificates.adopt(published) }
         for listener in listeners { listener.update(settings, core.node?.sites) }

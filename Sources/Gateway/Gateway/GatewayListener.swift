@@ -2,6 +2,7 @@
 
 import GatewayCluster
 import GatewayRequests
+import GatewaySQS
 import GatewayTraffic
 import HTTP1
 import HTTPServer
@@ -39,7 +40,7 @@ struct GatewayListener: Sendable {
             }
         if isPlain { settings.identity = nil }
         // The API keeps threads of its own, so that it answers while visitors keep these busy.
-        if role != .api { settings.loops = core.node?.access.node.loops ?? [] }
+        if role != .api, role != .sqs { settings.loops = core.node?.access.node.loops ?? [] }
         do {
             server = try Server.start(settings, router: routes, logger: core.logger)
         } catch {
@@ -73,6 +74,7 @@ struct GatewayListener: Sendable {
         guard role == .visitors, let sites else {
             settings.identity = gateway.identity
             gateway.limits.apply(to: &settings)
+            if role == .sqs { SQSFront.adapt(&settings.limits) }
             return settings
         }
         settings.identity = sites.settings.identity

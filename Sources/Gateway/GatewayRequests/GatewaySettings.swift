@@ -36,6 +36,8 @@ package struct GatewaySettings: Sendable {
     /// The certificate with which the API speaks TLS.
     package var identity: ServerIdentity?
     package var proxyPlace = ProxyPlace.api
+    /// Where the job queues are served in the protocol of Amazon SQS.
+    package var sqs: Listen?
     package var search = ClusterSearch.joinList
     /// Clients must send one of these as `Authorization: Bearer …`; without tokens everybody may
     /// ask.
@@ -102,6 +104,8 @@ package enum ListenerRole: Sendable {
     case proxy
     /// Everybody (`--public-listen`).
     case visitors
+    /// Clients of the job queues that speak the protocol of Amazon SQS (`--sqs`).
+    case sqs
 
     /// The listener's name in the log and in errors.
     package var name: String {
@@ -109,6 +113,7 @@ package enum ListenerRole: Sendable {
         case .api: "HTTP API"
         case .proxy: "proxy"
         case .visitors: "public listener"
+        case .sqs: "SQS listener"
         }
     }
 
@@ -117,6 +122,7 @@ package enum ListenerRole: Sendable {
         case .api: "--http"
         case .proxy: "--proxy-listen"
         case .visitors: "--public-listen"
+        case .sqs: "--sqs"
         }
     }
 
@@ -126,6 +132,7 @@ package enum ListenerRole: Sendable {
         case .api: error
         case .proxy: .ofProxy(error)
         case .visitors: .ofPublic(error)
+        case .sqs: .ofSQS(error)
         }
     }
 }
@@ -226,6 +233,7 @@ package enum GatewayStartError: Error, Equatable, Sendable {
     indirect case ofProxy(GatewayStartError)
     /// A public listener has this error.
     indirect case ofPublic(GatewayStartError)
+    indirect case ofSQS(GatewayStartError)
 
     package init(_ error: ServerStartError) {
         self =
@@ -248,7 +256,8 @@ package enum GatewayStartError: Error, Equatable, Sendable {
             .addressNotAvailable, .unixPathOccupied, .unixPathInvalid, .notAListener:
             true
         case .system: false
-        case .ofProxy(let error), .ofPublic(let error): error.isUsersConfiguration
+        case .ofProxy(let error), .ofPublic(let error), .ofSQS(let error):
+            error.isUsersConfiguration
         }
     }
 }
@@ -259,6 +268,10 @@ extension GatewayStartError: CustomStringConvertible {
     private func sentence(about listener: String) -> String {
         switch self {
         case .ofProxy(let error): error.sentence(about: "the proxy")
+        case .ofSQS(.openBindWithoutToken(let address)):
+            "the SQS listener needs a token on \(address), because other machines can reach it; "
+                + "set --http-token-file, and give clients a token as their secret access key"
+        case .ofSQS(let error): error.sentence(about: "the SQS listener")
         case .ofPublic(.permissionDenied(let address)):
             "the public listener may not listen on \(address); give pingd the capability "
                 + "CAP_NET_BIND_SERVICE, or use a port above 1023"

@@ -14,10 +14,21 @@ package enum ContentHash {
     }
 
     package static func sha256(_ content: [UInt8]) -> [UInt8] {
+        digest(of: content, bytes: bytes, by: copenssl_sha256)
+    }
+
+    /// For protocols that demand it against accidents; it does not resist an attack.
+    package static func md5(_ content: [UInt8]) -> [UInt8] {
+        digest(of: content, bytes: 16, by: copenssl_md5)
+    }
+
+    private static func digest(
+        of content: [UInt8],
+        bytes: Int,
+        by hash: (UnsafeRawPointer?, Int, UnsafeMutablePointer<UInt8>) -> Int32
+    ) -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: bytes)
-        let isDone = digest.withUnsafeMutableBufferPointer { digest in
-            digest.baseAddress.map { copenssl_sha256(content, content.count, $0) == 1 } ?? false
-        }
+        let isDone: Bool = hash(content, content.count, &digest) == 1
         // Fails only without memory or the library. A random digest is taken for no other.
         guard isDone else { return digest.map { _ in .random(in: 0...255) } }
         return digest

@@ -18,6 +18,7 @@ static struct {
     EVP_CIPHER *aes_192_gcm;
     EVP_CIPHER *aes_256_gcm;
     EVP_MD *sha256;
+    EVP_MD *md5;
     EVP_KDF *hkdf;
 } algorithms;
 
@@ -31,6 +32,7 @@ static void fetch_algorithms(void) {
     algorithms.aes_192_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-192-GCM", NULL);
     algorithms.aes_256_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-256-GCM", NULL);
     algorithms.sha256 = libcrypto.EVP_MD_fetch(context, "SHA256", NULL);
+    algorithms.md5 = libcrypto.EVP_MD_fetch(context, "MD5", NULL);
     algorithms.hkdf = libcrypto.EVP_KDF_fetch(context, "HKDF", NULL);
 }
 
@@ -102,6 +104,12 @@ int copenssl_open(copenssl_cipher *cipher, const uint8_t *nonce, const void *ass
     }
     copenssl_erase(plaintext, count);
     return 0;
+}
+
+int copenssl_md5(const void *content, size_t count, uint8_t *digest) {
+    need_algorithms();
+    return algorithms.md5 != NULL &&
+           libcrypto.EVP_Digest(content, count, digest, NULL, algorithms.md5, NULL) == 1;
 }
 
 int copenssl_sha256(const void *content, size_t count, uint8_t *digest) {

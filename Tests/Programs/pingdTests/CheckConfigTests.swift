@@ -71,7 +71,7 @@ import Testing
                 "service", "service-allow", "service-check", "service-check-command",
                 "service-check-host",
                 "service-check-status", "service-connections", "service-domain", "service-register",
-                "service-sticky", "service-tags", "service-weight", "site", "upstream",
+                "service-sticky", "service-tags", "service-weight", "site", "sqs", "upstream",
                 "upstream-ca",
             ]
         )

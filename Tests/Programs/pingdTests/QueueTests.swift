@@ -338,8 +338,9 @@ extension NodeProcess {
             ("q/jobs", #"{"text":"a","attributes":{"a b":""}}"#, 400, "name of an attribute"),
             (
                 "q/jobs",
-                #"{"text":"a","attributes":{"a":"\#(String(repeating: "x", count: 8_192))"}}"#, 400,
-                "8192 bytes"
+                #"{"text":"a","attributes":{"a":"\#(String(repeating: "x", count: 65_536))"}}"#,
+                400,
+                "65536 bytes"
             ),
             ("q/purge", #"{"states":["dead"]}"#, 400, "/discard"),
             ("q%20/jobs", job, 400, "name of a queue"),

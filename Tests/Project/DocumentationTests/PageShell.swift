@@ -31,7 +31,8 @@ final class PageShell {
                 "env", "--default-signal=INT", "/bin/bash", driver.path, folder.path,
             ],
             environment: [
-                "PATH": "\(programs):\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin",
+                "PATH": "\(programs):\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin:"
+                    + Repository.file(".build/sqs/bin").path,
                 "HOME": folder.path, "TMPDIR": folder.path, "LANG": "C.UTF-8",
             ],
             input: .open

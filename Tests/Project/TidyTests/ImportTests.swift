@@ -37,7 +37,8 @@ import Testing
 
     /// The layers of the gateway; each may import the earlier ones.
     private static let layers = [
-        "GatewayRequests", "GatewayCluster", "GatewayMessages", "GatewayTraffic", "GatewayHealth",
+        "GatewayRequests", "GatewayCluster", "GatewayMessages", "GatewaySQS", "GatewayTraffic",
+        "GatewayHealth",
         "Gateway",
     ]
 

@@ -87,8 +87,8 @@ func inParallel(count int, work func(index int)) {
 }
 
 func main() {
-	kind := flag.String("kind", "pingd", "pingd, nats or postgres")
-	mode := flag.String("mode", "cycle", "prepare, cycle, latency, crash, store or drain")
+	kind := flag.String("kind", "pingd", "pingd, sqs, nats or postgres")
+	mode := flag.String("mode", "cycle", "prepare, cycle, latency, crash, store, drain or poll")
 	addresses := flag.String("servers", "", "HOST:PORT of the three servers, with commas")
 	pids := flag.String("pids", "", "their process ids, with commas; crash kills one")
 	replicas := flag.Int("replicas", 2, "the replicas of the stream of NATS")
@@ -103,6 +103,8 @@ func main() {
 	var system cluster = pingdCluster(strings.Split(*addresses, ","))
 	if *kind == "nats" {
 		system = &natsCluster{strings.Split(*addresses, ","), *replicas}
+	} else if *kind == "sqs" {
+		system = sqsCluster{strings.Split(*addresses, ",")}
 	} else if *kind == "postgres" {
 		system = postgresCluster(strings.Split(*addresses, ",")[0])
 	}
@@ -117,6 +119,8 @@ func main() {
 		measureLatency(system, size.duration)
 	case "crash":
 		measureCrash(system, strings.Split(*pids, ","))
+	case "poll":
+		system.(sqsCluster).pollIdly(size)
 	case "store":
 		store(system, size)
 	case "drain":

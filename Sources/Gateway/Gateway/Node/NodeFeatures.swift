@@ -6,6 +6,7 @@ import GatewayCluster
 import GatewayHealth
 import GatewayMessages
 import GatewayRequests
+import GatewaySQS
 import GatewayTraffic
 import HTTPServer
 import Logging
@@ -40,6 +41,7 @@ final class NodeFeatures: Sendable {
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
     let queues: JobQueues
+    let sqs: SQSFront
     /// `nil` without a journal, like the outbox.
     let consumers: ConsumerQueue?
     private let outbox: Outbox?
@@ -118,6 +120,8 @@ final class NodeFeatures: Sendable {
         )
         eventsAndQueries = EventsAndQueries(access, feed)
         queues = JobQueues(access, metadata, journal, tag: parts.jobTag, logger: logger)
+        let signing = AccessControl(AccessPolicy(forSQSOf: settings), admission.refusedTokens)
+        sqs = SQSFront(queues.client, admission: signing)
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }

@@ -23,7 +23,7 @@ package final class JobQueues: Sendable {
     private static let pollInterval: Duration = .milliseconds(20)
 
     package let watch: QueueWatch
-    private let client: QueueClient
+    package let client: QueueClient
     /// `nil` if the node stores no jobs, like `driver`.
     private let tag: OwnJobTag?
     private let reporter: HolderReporter?

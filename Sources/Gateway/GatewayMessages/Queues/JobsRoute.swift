@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayRequests
+package import GatewayRequests
 import HTTP1
 import HTTPServer
 import JSONText
 import JobQueue
-import Reactor
 import TextForms
-import WireSecurity
 
 /// `POST /queues/{name}/jobs` adds one job, or one for each line: all of them, or none.
 struct JobsRoute: Sendable {
@@ -22,26 +20,18 @@ struct JobsRoute: Sendable {
         let queue = try request.queueName()
         let minCopies = try Self.minCopies(in: request.query)
         let key = try IdempotencyKey(request.fields)
-        var jobs = try JobsRequest(request).jobs
-        let ids = Self.ids(of: jobs, in: queue, key: key?.text)
-        for index in jobs.indices { jobs[index].id = ids[index] }
-        let adding = QueueRequest(.add(jobs, minCopies: minCopies), in: queue)
-        if adding.needsSecondForm { try client.requireUpgrade() }
+        let jobs: [NewJob] = try JobsRequest(request).jobs
         return .task(.holder(after: QueueBudget.copyLimit, isSafe: key != nil)) {
             () async throws(Problem) in
-            switch try await client.ask(adding) {
-            case (.added(let copies, let isRepeated), let member):
-                guard copies >= minCopies else {
-                    throw .copyMissing(at: member, hasKey: key != nil)
-                }
-                let body = AddedJobsBody(queue: queue, ids: ids.map(\.jobText), copies: copies)
-                var response = Response(json: body, capacity: 128 + 36 * ids.count)
-                if isRepeated, key != nil { response.fields.append(Idempotency.replayed, "true") }
-                return response
-            case (.refused(let refusal, let limit), let member):
-                throw .refusal(refusal, limit: limit, of: queue, at: member)
-            case (_, let member): throw .holderUnavailable([member], isSafe: key != nil)
-            }
+            let added = try await client.add(jobs, to: queue, key: key?.text, minCopies: minCopies)
+            let body = AddedJobsBody(
+                queue: queue,
+                ids: added.ids.map(\.jobText),
+                copies: added.copies
+            )
+            var response = Response(json: body, capacity: 128 + 36 * jobs.count)
+            if added.isRepeated { response.fields.append(Idempotency.replayed, "true") }
+            return response
         }
     }
 
@@ -52,34 +42,15 @@ struct JobsRoute: Sendable {
         default: throw .invalidRequest(field: "minCopies", reason: "minCopies must be 1 or 2.")
         }
     }
-
-    private static func ids(of jobs: [NewJob], in queue: String, key: String?) -> [Job.ID] {
-        guard let key else {
-            let now = WallClock.microseconds / 1_000
-            return JobIDs.random(
-                jobs.count,
-                unixMilliseconds: now,
-                chance: .random(in: 0 ... .max),
-                for: queue
-            )
-        }
-        var payloads: [UInt8] = []
-        for job in jobs {
-            withUnsafeBytes(of: UInt32(job.content.payload.count).bigEndian) { payloads += $0 }
-            payloads += job.content.payload
-        }
-        return JobIDs.keyed(
-            jobs.count,
-            key: ContentHash.sha256(Array("\(queue) \(key)".utf8)),
-            payloads: ContentHash.sha256(payloads),
-            for: queue
-        )
-    }
 }
 
 extension Deadline {
     /// For work that looks for a holder for the last time after `wait`.
-    static func holder(after wait: Duration = .zero, cancelsWork: Bool = false, isSafe: Bool = true)
+    package static func holder(
+        after wait: Duration = .zero,
+        cancelsWork: Bool = false,
+        isSafe: Bool = true
+    )
         -> Deadline
     {
         let time = wait + QueueBudget.search + QueueBudget.request + .seconds(1)

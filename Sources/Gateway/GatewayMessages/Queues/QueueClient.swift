@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayCluster
-import GatewayRequests
-import JobQueue
+package import GatewayRequests
+package import JobQueue
 import Memberlist
 
 /// Brings the requests of this node's clients to the holders of their queue.
 ///
 /// Each request may be repeated at another holder: ids are chosen before, and a lease whose reply
 /// is lost ends by itself.
-final class QueueClient: Sendable {
+package final class QueueClient: Sendable {
     private static let retryPause: Duration = .milliseconds(50)
     /// The longest wait of one call.
     private static let longestWait: Duration = .seconds(30)
@@ -21,6 +21,7 @@ final class QueueClient: Sendable {
     let driver: JobDriver?
     let added = AddedQueues()
     let calls: HolderCalls
+    private let pollers = PollingLines()
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
         self.access = access
@@ -84,7 +85,7 @@ final class QueueClient: Sendable {
     }
 
     /// Brings a change of each item to the primary of its job; returns the items that are outdated.
-    func change<Item>(
+    package func change<Item>(
         _ items: [Item],
         in queue: String,
         by action: ([Item]) -> QueueRequest.Action
@@ -128,11 +129,18 @@ final class QueueClient: Sendable {
 
     // MARK: Workers
 
-    struct Wanted: Sendable {
+    package struct Wanted: Sendable {
         let limit: Int
         let duration: Duration?
         let wait: Duration
         let worker: String
+
+        package init(limit: Int, duration: Duration?, wait: Duration, worker: String) {
+            self.limit = limit
+            self.duration = duration
+            self.wait = wait
+            self.worker = worker
+        }
 
         fileprivate func action(waiting wait: Duration) -> QueueRequest.Action {
             .lease(limit: limit, duration: duration, wait: wait, worker: worker)
@@ -140,11 +148,15 @@ final class QueueClient: Sendable {
     }
 
     /// Waits for jobs at whichever member serves the queue; returns none after the wait.
-    func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> [JobRequests.Leased] {
+    package func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> [JobRequests
+        .Leased]
+    {
         guard !calls.areLeasesEnded else { throw .stopping() }
         let end = ContinuousClock.now + wanted.wait
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now
+        var place: PollingLines.Place?
+        defer { pollers.leave(&place) }
         while !calls.areLeasesEnded {
             let members = try view().members
             let silent: Set<String> = calls.silent
@@ -156,6 +168,7 @@ final class QueueClient: Sendable {
                 let polls = calls.isCrowded(member)
                 let start = ContinuousClock.now
                 let waits: Bool = !polls && (asked.count == 1 || !silent.contains(member))
+                if waits { pollers.leave(&place) }
                 let wait = waits ? min(max(.zero, end - start), Self.longestWait) : .zero
                 // A request that waits can begin again at the first member.
                 let hasAlternative: Bool = member != asked.last || asked.count > 1 && waits
@@ -170,8 +183,13 @@ final class QueueClient: Sendable {
                 }
                 if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }
                 if !jobs.isEmpty || .now >= end { return jobs }
+                if polls, place == nil {
+                    place = await pollers.enter(queue, until: end)
+                    pauseTime = .zero
+                } else if !waits {
+                    pauseTime = min(Self.pollInterval, end - .now)
+                }
                 silentSince = .now
-                if !waits { pauseTime = min(Self.pollInterval, end - .now) }
                 break
             }
             guard await pause(pauseTime, before: silentSince + QueueBudget.search) else {
@@ -182,7 +200,7 @@ final class QueueClient: Sendable {
     }
 
     /// Ends leases that have reached no worker, so that their jobs lose no time and no attempt.
-    func giveBack(_ tokens: [LeaseToken], to queue: String) {
+    package func giveBack(_ tokens: [LeaseToken], to queue: String) {
         guard !tokens.isEmpty else { return }
         Task { try? await change(tokens, in: queue, by: QueueRequest.Action.giveBack) }
     }

@@ -37,8 +37,7 @@ struct QueuesRoute: Sendable {
 
     private func list(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        let view = try client.view()
-        return Response(json: await census.count("", at: view.present, view))
+        return Response(json: try await client.count())
     }
 
     private func show(_ request: Request) async throws(Problem) -> Response {

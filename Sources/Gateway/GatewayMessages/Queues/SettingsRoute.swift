@@ -6,7 +6,6 @@ import HTTP1
 import HTTPServer
 import JSONText
 import JobQueue
-import Reactor
 
 /// `GET`, `PATCH` and `DELETE /queues/{name}/settings`.
 struct SettingsRoute: Sendable {
@@ -24,27 +23,22 @@ struct SettingsRoute: Sendable {
         }
         router.on(.delete, "/queues/{name}/settings", for: .operate, within: limit) {
             request async throws(Problem) in
-            try await ask(SettingsChange(nil, leastRevision: Self.revision), for: request)
+            try await ask(
+                SettingsChange(nil, leastRevision: QueueClient.nextRevision),
+                for: request
+            )
         }
     }
-
-    private static var revision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }
 
     private func ask(_ change: SettingsChange?, for request: Request) async throws(Problem)
         -> Response
     {
         try request.query.allow()
         let queue = try request.queueName()
-        if change != nil { try client.requireUpgrade() }
-        switch try await client.ask(QueueRequest(.settings(change), in: queue)) {
-        case (.settings(let values, let copies), _):
-            var body = QueueSettingsBody(values ?? QueueSettings())
-            body.copies = change == nil ? nil : copies
-            return Response(json: body)
-        case (.refused(let refusal, let limit), let member):
-            throw .refusal(refusal, limit: limit, of: queue, at: member)
-        case (_, let member): throw .holderUnavailable([member])
-        }
+        let (values, copies) = try await client.settings(of: queue, after: change)
+        var body = QueueSettingsBody(values ?? QueueSettings())
+        body.copies = change == nil ? nil : copies
+        return Response(json: body)
     }
 
     /// Reads a merge patch (RFC 7396), in which `null` removes a setting.
@@ -71,11 +65,19 @@ struct SettingsRoute: Sendable {
                 values.isPaused = isPaused
             case .attempts: try values.defaults.set(name, to: spelling)
             case .lease: values.lease = try .lease((try? value.string()) ?? "")
+            case .sqsWait:
+                let text: String = (try? value.string()) ?? ""
+                values.sqsWait = try .read(
+                    text,
+                    field: name,
+                    in: .zero ... .seconds(20),
+                    example: "20s"
+                )
             case .delay, .ttl, .backoff:
                 try values.defaults.set(name, to: (try? value.string()) ?? "")
             }
         }
-        var change = SettingsChange(values, leastRevision: revision)
+        var change = SettingsChange(values, leastRevision: QueueClient.nextRevision)
         change.fields = fields
         return change
     }
@@ -89,5 +91,6 @@ extension QueueSettingsBody {
         ttl = settings.defaults.ttl?.text
         attempts = settings.defaults.attempts
         backoff = settings.defaults.backoff?.text
+        sqsWait = settings.sqsWait?.text
     }
 }

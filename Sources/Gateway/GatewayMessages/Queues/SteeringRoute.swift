@@ -10,16 +10,12 @@ import JobQueue
 ///
 /// All members with a disk are asked, so a deleted job is gone from each copy that can be reached.
 struct SteeringRoute: Sendable {
-    private static let purged: [JobView.State] = [.waiting, .delayed, .running]
-    /// How long one request purges; its response says if there is more.
-    private static let workTime: Duration = .seconds(10)
-
     let client: QueueClient
     let admission: AccessControl
     private var census: QueueCensus { QueueCensus(client: client) }
 
     func add(to router: inout Router) {
-        let limit = Deadline.holder(after: Self.workTime)
+        let limit = Deadline.holder(after: QueueClient.purgeTime)
         router.on(.post, "/queues/{name}/cancel", for: .operate, within: limit) {
             request async throws(Problem) in try await steer(request, cancels: true)
         }
@@ -75,37 +71,7 @@ struct SteeringRoute: Sendable {
         try request.query.allow()
         let queue = try request.queueName()
         let states: Set<JobView.State> = try Self.states(in: request)
-        try client.requireUpgrade()
-        let view = try client.view()
-        let start = ContinuousClock.now
-        var body = PurgedJobsBody(queue: queue)
-        var notKnown = Set<String>(view.absent)
-        // First each member deletes and counts its own jobs, and then the copies that it still has.
-        for includesCopies in [false, true] {
-            var purge = JobPurge(states, age: .now - start, includesCopies: includesCopies)
-            let members: [String] = view.present.filter { !notKnown.contains($0) }
-            let replies = await census.ask(
-                members,
-                QueueRequest(.purge(purge), in: queue),
-                within: QueueBudget.request
-            )
-            for member in members {
-                var reply: QueueReply? = replies[member]
-                while case .purged(let count, let next) = reply {
-                    body.deleted += count
-                    body.more = body.more || next != nil && .now - start >= Self.workTime
-                    guard next != nil, !body.more else { break }
-                    purge.age = .now - start
-                    purge.after = next
-                    reply = await client.calls.ask(member, QueueRequest(.purge(purge), in: queue))
-                }
-                if case .purged = reply { continue }
-                notKnown.insert(member)
-            }
-            if body.more { break }
-        }
-        body.notKnown = notKnown.sorted()
-        return Response(json: body)
+        return Response(json: try await client.purge(queue, of: states))
     }
 
     private static func ids(in request: Request, of queue: String) throws(Problem) -> [Job.ID] {
@@ -123,7 +89,7 @@ struct SteeringRoute: Sendable {
     }
 
     private static func states(in request: Request) throws(Problem) -> Set<JobView.State> {
-        var states = Set<JobView.State>(purged)
+        var states = QueueClient.purgedStates
         guard !request.body.isEmpty else { return states }
         try request.requireJSON()
         var reader = try BodyReader(request.body)
@@ -135,7 +101,8 @@ struct SteeringRoute: Sendable {
                 ifEmpty: "leave it out to purge all."
             )
             states = Set(texts.compactMap(JobView.State.init))
-            guard states.count == Set(texts).count, states.isSubset(of: purged) else {
+            guard states.count == Set(texts).count, states.isSubset(of: QueueClient.purgedStates)
+            else {
                 let reason: String =
                     "states may have waiting, delayed and running; /discard deletes dead letters."
                 throw .invalidRequest(field: name, reason: reason)

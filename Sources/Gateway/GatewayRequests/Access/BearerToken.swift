@@ -6,7 +6,7 @@ import TextForms
 
 /// A secret that clients send (RFC 6750 §2.1), and what it permits them to do.
 package struct BearerToken: Equatable, Sendable {
-    fileprivate let secret: [UInt8]
+    let secret: [UInt8]
     package let permissions: Set<Permission>
     /// The services that a token without permissions reaches, in lower case.
     private(set) var services: Set<String> = []

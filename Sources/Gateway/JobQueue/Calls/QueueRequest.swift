@@ -4,12 +4,18 @@
 package struct NewJob: Equatable, Sendable {
     package var id: Job.ID
     package let choices: JobChoices
+    /// For what neither the sender nor the queue has chosen.
+    package var fallback: JobChoices?
     package let content: JobContent
 
     package init(id: Job.ID, _ choices: JobChoices, _ content: JobContent) {
         self.id = id
         self.choices = choices
         self.content = content
+    }
+
+    func options(over defaults: JobChoices?) -> JobOptions {
+        choices.over(defaults).over(fallback).options
     }
 }
 
@@ -121,11 +127,7 @@ extension JobWriter {
         switch action {
         case .add(let jobs, let minCopies):
             add(0)
-            add(list: jobs) { writer, job in
-                writer.add(job.id)
-                writer.add(job.choices)
-                writer.add(job.content)
-            }
+            add(list: jobs) { $0.add($1) }
             add(minCopies)
         case .lease(let limit, let duration, let wait, let worker):
             add(1)
@@ -213,9 +215,7 @@ extension JobReader {
         return switch count(atMost: form == .first ? 8 : 15) {
         case 0:
             .add(
-                list(atMost: QueueRequest.addLimit) {
-                    NewJob(id: $0.id(), $0.choices(), $0.content())
-                },
+                list(atMost: QueueRequest.addLimit) { $0.newJob() },
                 minCopies: count(atMost: 2)
             )
         case 1:

@@ -12,9 +12,15 @@ extension JobWriter {
         add(options.backoff)
     }
 
-    mutating func add(_ choices: JobChoices) {
-        guard form == .second else { return add(choices.options()) }
-        add(allOf: choices)
+    mutating func add(_ job: NewJob) {
+        add(job.id)
+        if form == .first {
+            add(job.options(over: nil))
+        } else {
+            add(allOf: job.choices)
+            add(optional: job.fallback) { $0.add(allOf: $1) }
+        }
+        add(job.content)
     }
 
     private mutating func add(allOf choices: JobChoices) {
@@ -27,7 +33,9 @@ extension JobWriter {
     mutating func add(_ settings: QueueSettings) {
         add(allOf: settings.defaults)
         add(optional: settings.lease) { $0.add($1) }
-        add(settings.isPaused)
+        // The second bit says that the wait follows.
+        add((settings.isPaused ? 1 : 0) + (settings.sqsWait == nil ? 0 : 2))
+        if let wait = settings.sqsWait { add(wait) }
     }
 
     mutating func add(_ settings: StoredSettings?) {
@@ -106,7 +114,14 @@ extension JobReader {
         return options
     }
 
-    mutating func choices() -> JobChoices { form == .first ? JobChoices(options()) : allChoices() }
+    mutating func newJob() -> NewJob {
+        let id: Job.ID = id()
+        let choices: JobChoices = form == .first ? JobChoices(options()) : allChoices()
+        let fallback: JobChoices? = form == .first ? nil : optional { $0.allChoices() }
+        var job = NewJob(id: id, choices, content())
+        job.fallback = fallback
+        return job
+    }
 
     private mutating func allChoices() -> JobChoices {
         var choices = JobChoices()
@@ -121,7 +136,9 @@ extension JobReader {
         var settings = QueueSettings()
         settings.defaults = allChoices()
         settings.lease = optional { $0.duration() }
-        settings.isPaused = flag()
+        let bits: Int = count(atMost: 3)
+        settings.isPaused = bits & 1 != 0
+        settings.sqsWait = bits & 2 != 0 ? duration() : nil
         return settings
     }
 

@@ -313,7 +313,7 @@ package struct Holder: Sendable {
         }
         let requests = exchange.requests
         for job in new {
-            let options: JobOptions = job.choices.options(over: known.settings?.values?.defaults)
+            let options: JobOptions = job.options(over: known.settings?.values?.defaults)
             try requests.add(job.content, as: job.id, to: queue, options, in: &table, at: now)
         }
         let subject = WaitingSenders.Subject.jobs(isRepeated: new.count < jobs.count)

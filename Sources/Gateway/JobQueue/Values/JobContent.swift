@@ -10,7 +10,7 @@ package struct JobContent: Equatable, Sendable {
     package static let payloadLimit: Int = 1 << 20
     package static let attributeLimit: Int = 16
     /// Bytes of the names and values of a job's attributes together.
-    package static let attributeBytes: Int = 8 << 10
+    package static let attributeBytes: Int = 64 << 10
 
     package let payload: [UInt8]
     /// The attributes as they are stored and sent; empty without any.

@@ -114,22 +114,7 @@ package struct LeaseToken: Hashable, Sendable {
     }
 }
 
-extension [UInt8] {
-    /// Needs no text for each byte, unlike `hexadecimal`: every job is spelt three times.
-    fileprivate mutating func append(inHexadecimal bytes: some Collection<UInt8>) {
-        reserveCapacity(64)
-        for byte in bytes {
-            append((byte >> 4).hexadecimalDigit)
-            append((byte & 15).hexadecimalDigit)
-        }
-    }
-}
-
 extension UInt8 {
-    fileprivate var hexadecimalDigit: UInt8 {
-        self < 10 ? UInt8(ascii: "0") + self : UInt8(ascii: "a") + self - 10
-    }
-
     fileprivate var hexadecimalValue: UInt8? {
         switch self {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): self - UInt8(ascii: "0")

@@ -17,13 +17,23 @@ package struct JobChoices: Equatable, Sendable {
         backoff = options.backoff
     }
 
-    /// What is not chosen here comes from `defaults`, or else from `JobOptions`.
-    func options(over defaults: JobChoices? = nil) -> JobOptions {
+    /// What is not chosen here comes from `defaults`.
+    func over(_ defaults: JobChoices?) -> JobChoices {
+        var choices: JobChoices = self
+        choices.delay = delay ?? defaults?.delay
+        choices.ttl = ttl ?? defaults?.ttl
+        choices.attempts = attempts ?? defaults?.attempts
+        choices.backoff = backoff ?? defaults?.backoff
+        return choices
+    }
+
+    /// What is not chosen comes from `JobOptions`.
+    var options: JobOptions {
         var options = JobOptions()
-        options.delay = delay ?? defaults?.delay ?? options.delay
-        options.ttl = ttl ?? defaults?.ttl ?? options.ttl
-        options.attempts = attempts ?? defaults?.attempts ?? options.attempts
-        options.backoff = backoff ?? defaults?.backoff ?? options.backoff
+        options.delay = delay ?? options.delay
+        options.ttl = ttl ?? options.ttl
+        options.attempts = attempts ?? options.attempts
+        options.backoff = backoff ?? options.backoff
         return options
     }
 }
@@ -38,6 +48,8 @@ package struct QueueSettings: Equatable, Sendable {
     package var lease: Duration?
     /// Whether workers get no jobs.
     package var isPaused: Bool = false
+    /// How long a poll through SQS waits that names no time.
+    package var sqsWait: Duration?
 
     package init() {}
 }
@@ -67,7 +79,7 @@ package final class StoredSettings: Equatable, Sendable {
 package struct SettingsChange: Equatable, Sendable {
     /// Their order is part of the bytes of a call.
     package enum Field: String, CaseIterable, Sendable {
-        case lease, delay, ttl, attempts, backoff, paused
+        case lease, delay, ttl, attempts, backoff, paused, sqsWait
     }
 
     /// `nil` deletes the settings.
@@ -93,6 +105,7 @@ package struct SettingsChange: Equatable, Sendable {
             case .ttl: next.defaults.ttl = values.defaults.ttl
             case .attempts: next.defaults.attempts = values.defaults.attempts
             case .backoff: next.defaults.backoff = values.defaults.backoff
+            case .sqsWait: next.sqsWait = values.sqsWait
             case .paused: next.isPaused = values.isPaused
             }
         }

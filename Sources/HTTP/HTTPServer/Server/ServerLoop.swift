@@ -19,6 +19,8 @@ final class ServerLoop {
         @exclusivity(unchecked)
     #endif
     var buffers = ConnectionBuffers()
+    /// See `HTTPLimits.arrivingBytes`.
+    var arrivingBytes: Int = 0
     let requestIDs: RequestIDGenerator
     let requestCounter: RequestCounter
     /// The limits of new connections.

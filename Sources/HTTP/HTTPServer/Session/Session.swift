@@ -23,6 +23,10 @@ final class Session: ServedConnection, DeadlineHandler {
     private(set) var requestNumber: UInt64 = 0
     /// The route of the request whose body is arriving.
     private var dispatch: RoutedRequest?
+    /// What that body counts towards `HTTPLimits.arrivingBytes`.
+    private var arrivingBytes: Int = 0 {
+        didSet { server.arrivingBytes += arrivingBytes - oldValue }
+    }
     // At most one of the next three, which belong to the current request, is set.
     private(set) var pending: PendingReply?
     var stream: ActiveStream?
@@ -86,6 +90,7 @@ final class Session: ServedConnection, DeadlineHandler {
     func close(_ departure: ClientEnd) {
         guard !isClosed else { return }
         isClosed = true
+        arrivingBytes = 0
         if connection.endsWithClose { socket.stream.resetAtClose(connection.closeWouldHideLoss) }
         socket.close(isOrderly: !connection.closeWouldHideLoss)
         takeBack(isReset: true)
@@ -251,6 +256,9 @@ final class Session: ServedConnection, DeadlineHandler {
     private func decide(_ dispatch: RoutedRequest) -> ServerEffect {
         switch dispatch.step {
         case .run:
+            guard reserveRoom(for: dispatch.head.length) else {
+                return respond(server.router.problem(.overloaded), begin(dispatch))
+            }
             self.dispatch = dispatch
             return connection.proceed(at: now)
         case .pass: connection.proceedInPieces(at: now)
@@ -259,7 +267,17 @@ final class Session: ServedConnection, DeadlineHandler {
         return handle(dispatch, [])
     }
 
+    private func reserveRoom(for length: BodyLength) -> Bool {
+        let limits: HTTPLimits = server.limits.values
+        let bytes: Int = if case .bytes(let count) = length { count } else { limits.bodyBytes }
+        guard bytes > 64 << 10, bytes <= limits.bodyBytes else { return true }
+        guard bytes <= limits.arrivingBytes - server.arrivingBytes else { return false }
+        arrivingBytes = bytes
+        return true
+    }
+
     private func handle(_ dispatch: RoutedRequest, _ body: [UInt8]) -> ServerEffect {
+        if arrivingBytes > 0 { arrivingBytes = 0 }
         let note = begin(dispatch)
         switch dispatch.step {
         case .respond(let response):

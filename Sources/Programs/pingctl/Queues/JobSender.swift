@@ -51,7 +51,7 @@ struct NewJobOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Text that the job carries beside its payload; repeatable, at most 16 with 8 KiB.",
+            "Text that the job carries beside its payload; repeatable, at most 16 with 64 KiB.",
             valueName: "name=text"
         )
     )

@@ -87,13 +87,14 @@ struct QueueSettingsCommand: NodeCommand {
             (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.rawValue)\":\($0)" }
         }
         return try queue.settings(changing: members, node, session) { settings in
-            let rows: [(name: String, value: String?, usual: String)] = [
-                ("lease", settings.lease, "30s"), ("delay", settings.delay, "0s"),
-                ("ttl", settings.ttl, "168h"),
-                ("attempts", settings.attempts.map { "\($0)" }, "60"),
-                ("backoff", settings.backoff, "10s"),
-                ("paused", settings.paused ? "true" : nil, "false"),
-            ]
+            let rows: [(name: String, value: String?, usual: String)] =
+                [
+                    ("lease", settings.lease, "30s"), ("delay", settings.delay, "0s"),
+                    ("ttl", settings.ttl, "168h"),
+                    ("attempts", settings.attempts.map { "\($0)" }, "60"),
+                    ("backoff", settings.backoff, "10s"),
+                    ("paused", settings.paused ? "true" : nil, "false"),
+                ] + (settings.sqsWait.map { [("sqsWait", $0, "0s")] } ?? [])
             return session.console.table(
                 ["NAME", "VALUE", "SOURCE"],
                 rows.map { row -> [Table.Cell] in

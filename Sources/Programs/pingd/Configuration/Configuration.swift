@@ -51,6 +51,7 @@ struct Configuration: Sendable {
     var upstreamAuthorities: CertificateFile?
     /// `nil` if the API's own address is that of the applications, too.
     var proxyAddress: ProxyAddress?
+    var sqsAddress: HTTPAddress?
     /// The services, except for what `serviceSettings` adds.
     var services = ServiceSettings()
     var serviceOptions = ServiceOptions()
@@ -150,6 +151,13 @@ struct Configuration: Sendable {
                 of: ["proxy-listen"],
                 "\(address) is already the address of the API",
                 nextStep: "use another one, or a host name"
+            )
+        }
+        if sqsAddress == http, !http.isAnyPort {
+            throw refusal(
+                of: ["sqs"],
+                "\(http) is already the address of the API",
+                nextStep: "use another one"
             )
         }
         // An observer has no node, whose settings could contradict each other.
@@ -252,6 +260,7 @@ extension Configuration {
     var gatewaySettings: GatewaySettings {
         var settings = gateway
         settings.listen = http.listen
+        settings.sqs = sqsAddress?.listen
         settings.proxyPlace =
             switch proxyAddress {
             case .listener(let address)?: .listener(address.listen)
@@ -272,6 +281,7 @@ extension Configuration {
     var listeners: [(role: ListenerRole, address: HTTPAddress)] {
         var all: [(role: ListenerRole, address: HTTPAddress)] = [(.api, http)]
         if case .listener(let address)? = proxyAddress { all.append((.proxy, address)) }
+        if let sqsAddress { all.append((.sqs, sqsAddress)) }
         return all + publicListeners.map { (.visitors, $0.address) }
     }
 

@@ -288,7 +288,20 @@ enum JournalSettings: SettingGroup {
             ),
         Setting("no-jobs", \.holdsQueues, .off)
             .help("Hold no job queues, and hand stored jobs over. Clients can still use queues."),
+        Setting("sqs", \.sqsAddress, .optional(sqsListener))
+            .help(
+                "Serve the job queues in the protocol of Amazon SQS at this address, such as "
+                    + "127.0.0.1:9324. It has the API's tokens and TLS."
+            ),
     ]
+
+    private static let sqsListener = SettingKind<HTTPAddress>(
+        valueName: "addr:port",
+        read: { texts, configuration throws(SettingError) in
+            try HTTPAddress(texts[texts.count - 1], sockets: configuration.sockets, standard: .sqs)
+        },
+        text: { "\($0)" }
+    )
 }
 
 /// How the log is written.

@@ -78,6 +78,7 @@ extension Configuration {
             "service-allow": !services.rules.isEmpty, "public-listen": !publicListeners.isEmpty,
             "service-register": !services.registrable.isEmpty,
             "upstream": proxy.upstream != nil, "proxy-listen": proxyAddress != nil,
+            "sqs": sqsAddress != nil,
         ]
         if let name = ofMembers.filter(\.value).keys.min() {
             throw refusal(

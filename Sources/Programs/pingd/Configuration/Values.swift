@@ -17,6 +17,8 @@ struct AddressText: Equatable, Sendable {
     static let http = AddressText(address: "127.0.0.1", port: 8946)
     /// Where the proxy listens if its own listener is given without an address or a port.
     static let proxy = AddressText(address: "127.0.0.1", port: 8948)
+    /// The port of other programs that stand in for SQS.
+    static let sqs = AddressText(address: "127.0.0.1", port: 9324)
 
     /// An IP literal without brackets.
     var address: String

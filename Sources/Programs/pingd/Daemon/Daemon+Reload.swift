@@ -169,6 +169,7 @@ extension Daemon {
     ) throws(StartFailure) {
         var settings = next.gatewaySettings
         settings.listen = current.gatewaySettings.listen
+        settings.sqs = current.gatewaySettings.sqs
         settings.proxyPlace = current.gatewaySettings.proxyPlace
         do {
             try gateway.update(settings, publishing: next.published(runningAs: current))

@@ -110,6 +110,7 @@ extension StartFailure {
                 " (--http)"
             case .ofProxy(.openBindWithoutToken): ""
             case .ofProxy: " (--proxy-listen)"
+            case .ofSQS: " (--sqs)"
             case .ofPublic: " (--public-listen)"
             }
         self.init(
@@ -117,7 +118,8 @@ extension StartFailure {
             exitStatus: error.isUsersConfiguration ? .configuration : .system
         )
         switch error {
-        case .addressNotAvailable, .ofProxy(.addressNotAvailable), .ofPublic(.addressNotAvailable):
+        case .addressNotAvailable, .ofProxy(.addressNotAvailable), .ofPublic(.addressNotAvailable),
+            .ofSQS(.addressNotAvailable):
             lacksAddress = true
         default: break
         }

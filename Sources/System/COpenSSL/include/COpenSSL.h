@@ -41,6 +41,9 @@ int copenssl_open(copenssl_cipher *cipher, const uint8_t *nonce, const void *_Nu
 /// Writes the SHA-256 of `content`, 32 bytes. Returns 0 without memory or libcrypto.
 int copenssl_sha256(const void *_Nullable content, size_t count, uint8_t *digest);
 
+/// Writes the 16 bytes of an MD5 sum. Returns 0 without memory or libcrypto.
+int copenssl_md5(const void *_Nullable content, size_t count, uint8_t *digest);
+
 /// Derives `count` bytes with HKDF-SHA256 (RFC 5869). Returns 0 without memory or libcrypto.
 int copenssl_derive(const void *secret, size_t secret_count, const void *_Nullable salt,
                     size_t salt_count, const void *_Nullable info, size_t info_count, void *derived,

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import HTTP1
-package import HTTPServer
+import HTTP1
+import HTTPServer
 import Reactor
-import Synchronization
 import TextForms
 
 /// Decides from the head of a request whether its client may make it.
@@ -12,7 +11,7 @@ import TextForms
 /// browser on this machine. Such a request has a foreign `Origin` or `Sec-Fetch-Site`. If the
 /// page's own name resolves to this machine (DNS rebinding), it has a foreign `Host`.
 package final class AccessPolicy: Sendable {
-    private let tokens: [BearerToken]
+    let tokens: [BearerToken]
     private let allowed: Set<Permission>
     let origins: AllowedOrigins
     /// Names that `Host` may have; `nil` on a unix socket, which has no name.
@@ -53,6 +52,16 @@ package final class AccessPolicy: Sendable {
         var isUnix = false
         if case .listener(let listener) = settings.proxyPlace { isUnix = listener.isUnix }
         self.init(settings, isUnix: isUnix, machineName: MachineName.current, .only)
+    }
+
+    /// The policy of the listener for SQS.
+    package convenience init(forSQSOf settings: GatewaySettings) {
+        self.init(
+            settings,
+            isUnix: settings.sqs?.isUnix == true,
+            machineName: MachineName.current,
+            .none
+        )
     }
 
     private init(
@@ -179,7 +188,7 @@ package final class AccessPolicy: Sendable {
         return path[2].lowercased()
     }
 
-    private func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {
+    func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {
         guard !names.isEmpty, !Permission.granted(to: names).contains(permission) else {
             return nil
         }
@@ -199,8 +208,7 @@ package final class AccessPolicy: Sendable {
             ?? .notPermitted(permission, isTokenAtFault: allowed.contains(permission))
     }
 
-    fileprivate func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem?
-    {
+    func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem? {
         let fields = request.fields
         let names = request.clientNames
         guard tokens.shown(in: fields.values(of: "Authorization"))?.queues.isEmpty == false else {
@@ -258,100 +266,5 @@ package final class AccessPolicy: Sendable {
             && head.fields["Sec-Fetch-Mode"] == "navigate"
             && head.fields["Sec-Fetch-Dest"] == "document"
         return !isVisit
-    }
-}
-
-/// Holds the current access policy for all HTTP threads.
-package final class AccessControl: Sendable {
-    /// Returns the response to a request without a valid token, given the usual refusal.
-    package typealias Prompt = @Sendable (RequestHeadInfo, Response) -> Response
-
-    package let refusedTokens: RefusedTokens
-    private let prompt: Prompt
-    private let current: Mutex<AccessPolicy>
-    private let replacements = Atomic<UInt64>(0)
-
-    package init(
-        _ policy: AccessPolicy,
-        _ refusedTokens: RefusedTokens,
-        prompt: @escaping Prompt = { $1 }
-    ) {
-        self.refusedTokens = refusedTokens
-        current = Mutex(policy)
-        self.prompt = prompt
-    }
-
-    /// A router without routes that applies the current policy, and words its errors as the API.
-    package func makeRouter() -> Router {
-        var router = Router()
-        router.admission = judge
-        router.admissionVersion = version
-        router.fieldChange = fieldChange
-        router.problem = { Problem.server($0).response }
-        return router
-    }
-
-    /// Replaces the policy for all requests that come after this.
-    package func replace(with policy: AccessPolicy) {
-        current.withLock { $0 = policy }
-        // Must come second: a thread that applied the old policy then has an old version number.
-        replacements.add(1, ordering: .sequentiallyConsistent)
-    }
-
-    /// Changes with each replacement.
-    @Sendable package func version() -> UInt64 { replacements.load(ordering: .acquiring) }
-
-    /// - Returns: the refusal, or `nil` for an admitted request.
-    @Sendable package func judge(_ head: RequestHeadInfo) -> Response? {
-        let policy = current.withLock { $0 }
-        if let answer = policy.preflightAnswer(to: head) { return answer }
-        guard let refusal = policy.refusal(of: head) else { return nil }
-        refusedTokens.note(refusal, of: head.path)
-        // The page asks for the token, which no application may see.
-        if refusal.status == .unauthorized, !policy.servesApplications(at: head.fields["Host"]) {
-            return prompt(head, refusal.response)
-        }
-        return refusal.response
-    }
-
-    /// See `AllowedOrigins.change(for:)`.
-    @Sendable package func fieldChange(for request: HeaderFields) -> Router.FieldChange? {
-        current.withLock { $0 }.origins.change(for: request)
-    }
-
-    /// See `AccessPolicy.service(at:)`.
-    package func service(at host: String) -> String? { current.withLock { $0 }.service(at: host) }
-
-    /// See `AccessPolicy.takesTokens`.
-    @Sendable package func takesTokens() -> Bool { current.withLock { $0 }.takesTokens }
-
-    /// Whether the node permits this to anybody, whatever the token.
-    package func allows(_ permission: Permission) -> Bool {
-        current.withLock { $0 }.allows(permission)
-    }
-
-    /// See `AccessPolicy.refusal(of:to:clientNames:)`.
-    ///
-    /// The request needs the permission from now on, so it ends if a reload takes that away.
-    package func refusal(of permission: Permission, to request: Request) -> Problem? {
-        request.require(permission.group)
-        return current.withLock { $0 }
-            .refusal(of: permission, to: request.fields, clientNames: request.clientNames)
-    }
-
-    /// The same for a request to a queue, which a token that names the queue may make.
-    package func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem? {
-        request.require(permission.group)
-        return current.withLock { $0 }.refusal(of: permission, toQueueRequest: request)
-    }
-
-    /// Whether a request to a queue has a permission that it can do without.
-    package func permits(_ permission: Permission, toQueueRequest request: Request) -> Bool {
-        current.withLock { $0 }.refusal(of: permission, toQueueRequest: request) == nil
-    }
-
-    /// See `AccessPolicy.permissions(of:clientNames:)`.
-    package func permissions(of request: Request) -> [Permission] {
-        current.withLock { $0 }.permissions(of: request.fields, clientNames: request.clientNames)
     }
 }

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+package import JobQueue
+import TextForms
+
+/// The attributes of an SQS queue that are settings of a job queue, in seconds.
+package enum QueueAttribute: String, CaseIterable, Sendable {
+    case visibility = "VisibilityTimeout"
+    case delay = "DelaySeconds"
+    case retention = "MessageRetentionPeriod"
+    case wait = "ReceiveMessageWaitTimeSeconds"
+
+    /// The counts of a queue.
+    package static let counts: [String] = [
+        "ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible",
+        "ApproximateNumberOfMessagesDelayed",
+    ]
+
+    /// The attributes that have one value here.
+    package static let constants: [String: String] = [
+        "MaximumMessageSize": "\(SentMessage.sizeLimit)", "SqsManagedSseEnabled": "false",
+    ]
+
+    /// The attributes of what pingd lacks, each with the value that turns it off, and advice.
+    private static let lacking: [String: (off: String, advice: String)] = {
+        let order: String = "has no FIFO queues; use a standard queue"
+        let redrive: String =
+            "has no redrive policies; set the queue's attempts with pingctl queues settings, and it "
+            + "keeps its own dead letters"
+        let keys: String = "does not encrypt its disk; use an encrypted file system"
+        return [
+            "FifoQueue": ("false", order), "ContentBasedDeduplication": ("false", order),
+            "DeduplicationScope": ("", order), "FifoThroughputLimit": ("", order),
+            "RedrivePolicy": ("", redrive), "RedriveAllowPolicy": ("", redrive),
+            "Policy": ("", "has no policies and no SNS; give clients a token with queue=NAME"),
+            "KmsMasterKeyId": ("", keys), "KmsDataKeyReusePeriodSeconds": ("", keys),
+            "SqsManagedSseEnabled": ("false", keys),
+            "MaximumMessageSize": ("\(SentMessage.sizeLimit)", "has the same limit for all queues"),
+        ]
+    }()
+
+    /// What `GetQueueAttributes` may ask for; pingd does not know the two times.
+    static let readable = Set<String>(
+        allCases.map(\.rawValue) + counts + lacking.keys + [
+            "All", "QueueArn", "CreatedTimestamp", "LastModifiedTimestamp",
+        ]
+    )
+
+    var range: ClosedRange<Int> {
+        switch self {
+        case .visibility: 0...43_200
+        case .delay: 0...SentMessage.longestDelay
+        case .retention: 60...1_209_600
+        case .wait: 0...20
+        }
+    }
+
+    private var place: (SettingsChange.Field, WritableKeyPath<QueueSettings, Duration?>) {
+        switch self {
+        case .visibility: (.lease, \.lease)
+        case .delay: (.delay, \.defaults.delay)
+        case .retention: (.ttl, \.defaults.ttl)
+        case .wait: (.sqsWait, \.sqsWait)
+        }
+    }
+
+    /// `nil` if it is not set.
+    package func stored(in settings: QueueSettings?) -> Duration? { settings?[keyPath: place.1] }
+
+    package func value(in settings: QueueSettings?) -> Duration {
+        if let stored = stored(in: settings) { return stored }
+        return switch self {
+        case .visibility: QueueSettings.standardLease
+        case .retention: JobOptions().ttl
+        case .delay, .wait: .zero
+        }
+    }
+
+    package static func change(to values: [QueueAttribute: Duration], revision: UInt64)
+        -> SettingsChange
+    {
+        var settings = QueueSettings()
+        for (attribute, value) in values { settings[keyPath: attribute.place.1] = value }
+        var change = SettingsChange(settings, leastRevision: revision)
+        change.fields = Set(values.keys.map(\.place.0))
+        return change
+    }
+
+    /// Reads the `Attributes` of `CreateQueue` and `SetQueueAttributes`.
+    static func read(_ object: consuming SQSParameters) throws(SQSError) -> [QueueAttribute:
+        Duration]
+    {
+        var values: [QueueAttribute: Duration] = [:]
+        while let name = object.members.first?.name {
+            let text: String = try object.text(name) ?? ""
+            if let (off, advice) = lacking[name] {
+                guard text.lowercased() != off else { continue }
+                throw SQSError(.unsupportedOperation, "Leave out \(name): pingd \(advice).")
+            }
+            guard let attribute = QueueAttribute(rawValue: name) else {
+                throw SQSError(.invalidAttributeName, "No queue can set \(name.excerpt).")
+            }
+            let range: ClosedRange<Int> = attribute.range
+            guard let seconds = Int(text), range.contains(seconds) else {
+                let rule: String = "a whole number from \(range.lowerBound) to \(range.upperBound)"
+                throw SQSError(.invalidAttributeValue, "\(name) must be \(rule).")
+            }
+            values[attribute] = .seconds(seconds)
+        }
+        return values
+    }
+}

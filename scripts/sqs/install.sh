@@ -1,0 +1,12 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# Installs the clients of SQS, and moto to compare with, from PyPI into .build/sqs.
+set -eu
+cd "$(dirname "$0")/../.."
+tools=.build/sqs wanted=scripts/sqs/requirements.txt
+cmp --silent "$wanted" "$tools/requirements.txt" && exit
+rm -rf "$tools"
+python3 -m venv "$tools"
+"$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$wanted"
+cp "$wanted" "$tools/requirements.txt"
