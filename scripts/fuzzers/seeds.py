@@ -320,8 +320,9 @@ def blocks():
 
 
 def sqs_requests():
-    message = ('"MessageBody":"a","DelaySeconds":1,"MessageAttributes":{"a.b":{"DataType":"Binary.c",'
-               '"BinaryValue":"AP8="},"n":{"DataType":"Number","StringValue":"1e3"}}')
+    message = ('"MessageBody":"a","DelaySeconds":1,"MessageAttributes":{'
+               '"a.b":{"DataType":"Binary.c","BinaryValue":"AP8="},'
+               '"n":{"DataType":"Number","StringValue":"1e3"}}')
     for action, members in {
         "SendMessage": message,
         "SendMessageBatch": '"Entries":[{"Id":"a",%s},{"Id":"b","MessageBody":"b"}]' % message,

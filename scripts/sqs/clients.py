@@ -112,9 +112,10 @@ def limits(site: Site) -> None:
 def strangers_bodies(site: Site) -> None:
     """Clients without a token begin large bodies, and never finish them."""
     head = ("POST / HTTP/1.1\r\nHost: localhost\r\nX-Amz-Target: AmazonSQS.SendMessage\r\n"
-            "X-Amz-Date: 20260101T000000Z\r\nAuthorization: AWS4-HMAC-SHA256 Credential=a/20260101/r"
-            f"/sqs/aws4_request, SignedHeaders=host;x-amz-date;x-amz-target, Signature={'0' * 64}\r\n"
-            f"Expect: 100-continue\r\nContent-Length: {2 << 20}\r\n\r\n")
+            "Authorization: AWS4-HMAC-SHA256 Credential=a/20260101/r/sqs/aws4_request, "
+            f"SignedHeaders=host;x-amz-date;x-amz-target, Signature={'0' * 64}\r\n"
+            "X-Amz-Date: 20260101T000000Z\r\nExpect: 100-continue\r\n"
+            f"Content-Length: {2 << 20}\r\n\r\n")
     sqs = client(site.url(1))
     with contextlib.ExitStack() as stack:
         statuses = []
@@ -124,7 +125,8 @@ def strangers_bodies(site: Site) -> None:
             statuses.append(stranger.recv(100).split()[1])
         expect(statuses, [b"100"] * 64 + [b"503"] * 6, "the statuses")
         sqs.send_message(QueueUrl="large", MessageBody="small")
-    wait_for("room", lambda: not error_of(sqs.send_message, QueueUrl="large", MessageBody="a" * 99_999))
+    large = {"QueueUrl": "large", "MessageBody": "a" * 99_999}
+    wait_for("room", lambda: not error_of(sqs.send_message, **large))
 
 
 def access(site: Site) -> None:
@@ -145,8 +147,9 @@ def access(site: Site) -> None:
     expect(error_of(client(site.url(1), "wrong").list_queues), "SignatureDoesNotMatch", "wrong key")
 
     # A recorded signature is good for no other body, and for no other action.
+    purge = {"X-Amz-Target": "AmazonSQS.PurgeQueue"}
     for change in (lambda request: setattr(request, "body", request.body.replace(b"own", b"owl")),
-                   lambda request: request.headers.update({"X-Amz-Target": "AmazonSQS.PurgeQueue"})):
+                   lambda request: request.headers.update(purge)):
         forger = client(site.url(1))
         forger.meta.events.register("before-send", lambda request, **_: change(request))
         expect(error_of(forger.receive_message, QueueUrl=queue), "SignatureDoesNotMatch", "forged")
@@ -181,8 +184,8 @@ def over_tls(site: Site) -> None:
     pem = site.folder / "node.pem"
     pem.touch(0o600)
     pem.write_bytes(subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-         "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "-"],
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+         "-nodes", "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "-"],
         capture_output=True, check=True).stdout)
     site.start(5, "--no-jobs", "--http-tls-cert", pem, "--http-tls-key", pem)
     site.wait_for_members(1, 2, 3, 1)
@@ -219,5 +222,5 @@ def polls_without_holders(site: Site) -> None:
     site.wait_for_members(1, 2, 3)
 
 
-SCENARIOS = [both_protocols, visibility, repeated_send, limits, strangers_bodies, access, command_line, over_tls,
-             polls_without_holders]
+SCENARIOS = [both_protocols, visibility, repeated_send, limits, strangers_bodies, access,
+             command_line, over_tls, polls_without_holders]

@@ -73,7 +73,8 @@ class Side:
 
 
 def message(draw: random.Random) -> dict:
-    fields: dict[str, Any] = {"MessageBody": f"{draw.random()} <{draw.choice(['é', '🫖', chr(9)])}>"}
+    sign = draw.choice("é🫖\t")
+    fields: dict[str, Any] = {"MessageBody": f"{draw.random()} <{sign}>"}
     if names := draw.sample(["a", "B", "a.b", "z-1"], draw.randrange(4)):
         fields["MessageAttributes"] = {name: draw.choice(ATTRIBUTES) for name in names}
     if draw.random() < 0.2:
@@ -83,7 +84,8 @@ def message(draw: random.Random) -> dict:
 
 def flaw(draw: random.Random) -> tuple[str, str, dict]:
     def attribute(name: str, kind: str, value: str) -> dict:
-        return {"MessageBody": "a", "MessageAttributes": {name: {"DataType": kind, "StringValue": value}}}
+        return {"MessageBody": "a",
+                "MessageAttributes": {name: {"DataType": kind, "StringValue": value}}}
     entry = {"Id": "a", "MessageBody": "a"}
     return draw.choice([
         ("an empty body", "send_message", {"MessageBody": ""}),
@@ -99,7 +101,8 @@ def flaw(draw: random.Random) -> tuple[str, str, dict]:
         ("eleven messages", "receive_message", {"MaxNumberOfMessages": 11}),
         ("a long wait", "receive_message", {"WaitTimeSeconds": 21}),
         ("a handle", "delete_message", {"ReceiptHandle": "a"}),
-        ("an entry's handle", "delete_message_batch", {"Entries": [{"Id": "a", "ReceiptHandle": "a"}]}),
+        ("an entry's handle", "delete_message_batch",
+         {"Entries": [{"Id": "a", "ReceiptHandle": "a"}]}),
         ("a handle to change", "change_message_visibility",
          {"ReceiptHandle": "a", "VisibilityTimeout": 5}),
         ("an unknown attribute", "get_queue_attributes", {"AttributeNames": ["Colour"]}),
@@ -117,8 +120,10 @@ def next_step(draw: random.Random, name: str, running: list[str]) -> tuple[str, 
         if not fields.get("VisibilityTimeout"):
             running[:] = [body for body in running if body not in bodies]
         if len(bodies) == 1:
-            return kind, lambda side: side.call(action, ReceiptHandle=side.handles[bodies[0]], **fields)
-        return kind, lambda side: side.call(action + "_batch", Entries=side.entries(bodies, **fields))
+            return kind, lambda side: side.call(
+                action, ReceiptHandle=side.handles[bodies[0]], **fields)
+        return kind, lambda side: side.call(
+            action + "_batch", Entries=side.entries(bodies, **fields))
     if kind == "send":
         sent = message(draw)
         return kind, lambda side: side.call("send_message", **sent)
@@ -140,7 +145,8 @@ def next_step(draw: random.Random, name: str, running: list[str]) -> tuple[str, 
         wanted = draw.choice([name, "nowhere"])
         return kind, lambda side: side.sqs.get_queue_url(QueueName=wanted)["QueueUrl"] == side.queue
     if kind == "list":
-        return kind, lambda side: side.sqs.list_queues(QueueNamePrefix=name)["QueueUrls"] == [side.queue]
+        return kind, lambda side: side.sqs.list_queues(
+            QueueNamePrefix=name)["QueueUrls"] == [side.queue]
     if kind == "count":
         return kind, lambda side: side.call("get_queue_attributes", AttributeNames=COUNTS)
     names = draw.choice([[], ["All"], ["a", "z-1"]])

@@ -33,7 +33,7 @@ def dramatiq(site: Site) -> None:
 
 
 class CeleryRun:
-    """Each of three nodes has a worker, which starts again if it ends, as under the recipe's unit."""
+    """Each of three nodes has a worker, which is restarted as by the recipe's unit."""
 
     def __init__(self, site: Site, tasks: int, seed: int) -> None:
         self.site, self.tasks, self.draw = site, tasks, random.Random(seed)

@@ -20,7 +20,7 @@ struct MessageActions: Sendable {
     let queue: String
 
     /// - `key`: the same in each repetition by an SDK.
-    func send(_ entries: SQSRequest.Entries<SentMessage>, key: String?) -> Handling {
+    func send(_ entries: SQSRequest.Entries<SQSMessage>, key: String?) -> Handling {
         .sqs(within: Deadline.holder(after: QueueBudget.copyLimit).time) {
             let jobs: [NewJob] = entries.items.map(\.job)
             // With the contents in the key, an SDK that reuses its id loses no message.
@@ -107,7 +107,7 @@ struct MessageActions: Sendable {
             }
             let error = SQSError(
                 .messageNotInflight,
-                "The message was deleted, made visible or received again since this handle was given."
+                "The message has been deleted, made visible or received again."
             )
             return Response(
                 sqs: try Self.results.write(

@@ -7,6 +7,7 @@ import HTTPServer
 import JSONText
 import SQS
 
+/// Turns results and problems of the queues into responses of SQS.
 extension SQSError {
     /// The nearest error of SQS, with the problem's own sentence and code.
     init(_ problem: Problem) {

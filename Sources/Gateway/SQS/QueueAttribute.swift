@@ -19,14 +19,14 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
 
     /// The attributes that have one value here.
     package static let constants: [String: String] = [
-        "MaximumMessageSize": "\(SentMessage.sizeLimit)", "SqsManagedSseEnabled": "false",
+        "MaximumMessageSize": "\(SQSMessage.sizeLimit)", "SqsManagedSseEnabled": "false",
     ]
 
     /// The attributes of what pingd lacks, each with the value that turns it off, and advice.
     private static let lacking: [String: (off: String, advice: String)] = {
         let order: String = "has no FIFO queues; use a standard queue"
         let redrive: String =
-            "has no redrive policies; set the queue's attempts with pingctl queues settings, and it "
+            "has no redrive policies; set --attempts with pingctl queues settings, and the queue "
             + "keeps its own dead letters"
         let keys: String = "does not encrypt its disk; use an encrypted file system"
         return [
@@ -36,7 +36,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
             "Policy": ("", "has no policies and no SNS; give clients a token with queue=NAME"),
             "KmsMasterKeyId": ("", keys), "KmsDataKeyReusePeriodSeconds": ("", keys),
             "SqsManagedSseEnabled": ("false", keys),
-            "MaximumMessageSize": ("\(SentMessage.sizeLimit)", "has the same limit for all queues"),
+            "MaximumMessageSize": ("\(SQSMessage.sizeLimit)", "has the same limit for all queues"),
         ]
     }()
 
@@ -50,7 +50,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     var range: ClosedRange<Int> {
         switch self {
         case .visibility: 0...43_200
-        case .delay: 0...SentMessage.longestDelay
+        case .delay: 0...SQSMessage.longestDelay
         case .retention: 60...1_209_600
         case .wait: 0...20
         }

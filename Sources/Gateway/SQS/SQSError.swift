@@ -5,7 +5,7 @@ import JSONText
 
 /// Why SQS would refuse a request, or one entry of a batch.
 package struct SQSError: Error, Equatable, Sendable {
-    /// The names in SQS's model of its JSON protocol, and those that all of Amazon's services share.
+    /// The names in SQS's JSON protocol, with those that all of Amazon's services share.
     package enum Code: String, CaseIterable, Sendable {
         case accessDenied = "AccessDenied"
         case batchEntryIdsNotDistinct = "BatchEntryIdsNotDistinct"

@@ -7,7 +7,7 @@ import TextForms
 /// A request in the JSON protocol of Amazon SQS, within all of SQS's limits.
 package struct SQSRequest: Equatable, Sendable {
     package enum Action: Equatable, Sendable {
-        case send(Entries<SentMessage>)
+        case send(Entries<SQSMessage>)
         case receive(Poll)
         case delete(Entries<LeaseToken>)
         case changeVisibility(Entries<Visibility>)
@@ -145,10 +145,10 @@ package struct SQSRequest: Equatable, Sendable {
         throws(SQSError) -> Action
     {
         let entries = try entries(&fields, queue, isBatch) { fields, _ throws(SQSError) in
-            try SentMessage(from: &fields)
+            try SQSMessage(from: &fields)
         }
-        guard entries.items.reduce(0, { $0 + $1.size }) <= SentMessage.sizeLimit else {
-            let message = "The messages of a batch must not exceed \(SentMessage.sizeLimit) bytes."
+        guard entries.items.reduce(0, { $0 + $1.size }) <= SQSMessage.sizeLimit else {
+            let message = "The messages of a batch must not exceed \(SQSMessage.sizeLimit) bytes."
             throw SQSError(.batchRequestTooLong, message)
         }
         return .send(entries)

@@ -17,11 +17,11 @@ package struct SQSResults: Sendable {
     package init(md5: @escaping @Sendable ([UInt8]) -> String) { self.md5 = md5 }
 
     /// - `ids`: one for each of the entries' `items`.
-    package func sent(_ entries: SQSRequest.Entries<SentMessage>, as ids: [Job.ID]) throws(SQSError)
+    package func sent(_ entries: SQSRequest.Entries<SQSMessage>, as ids: [Job.ID]) throws(SQSError)
         -> JSONWriter
     {
         var rest: ArraySlice<Job.ID> = ids[...]
-        func members(of message: SentMessage, to json: inout JSONWriter) {
+        func members(of message: SQSMessage, to json: inout JSONWriter) {
             json.member("MessageId", rest.popFirst()?.uuid)
             json.member("MD5OfMessageBody", md5(message.job.content.payload))
             json.member("MD5OfMessageAttributes", sum(of: message.attributes))

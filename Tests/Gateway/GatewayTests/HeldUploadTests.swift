@@ -16,6 +16,8 @@ import Testing
         private final class Ends: StreamedClient, StreamedListener {
             let loop: EventLoop
             let upload: Upload
+            /// The upload ends when its request lets go of this.
+            var client: (any StreamedClient)?
 
             init(_ loop: EventLoop, _ upload: Upload) { (self.loop, self.upload) = (loop, upload) }
 
@@ -25,7 +27,10 @@ import Testing
             func perform(_ action: StreamedExchange.Action) {}
             func flush() {}
             func passed(_ count: Int) {}
-            func begin(with client: any StreamedClient) { client.perform(.want(1 << 20)) }
+            func begin(with client: any StreamedClient) {
+                self.client = client
+                client.perform(.want(1 << 20))
+            }
             func receive(_ event: StreamedEvent) { upload.heard.withLock { $0.append(event) } }
         }
 

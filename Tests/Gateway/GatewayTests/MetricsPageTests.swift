@@ -62,7 +62,7 @@ import Testing
     {
         let endings = [
             "refused_total", "ended_total", "_timestamp_seconds", "service_instances",
-            "pingd_findings",
+            "pingd_findings", "goaways_total",
         ]
         let ofUse =
             #/_(service|instance)_(requests|errors|response|flaps|missing|crashes)|_job_queue_/#

@@ -18,8 +18,8 @@ import Testing
         #expect(results.contains { $0.lostDisks > 0 })
     }
 
-    /// An unnoticed return, a slow inquiry, and a new primary that seems to lack a job.
-    @Test(.longerWhenAsked, arguments: [1_439, 3_905, 5_117, 8_409])
+    /// An unnoticed return, a slow inquiry, a primary that seems to lack a job, damage that passes.
+    @Test(.longerWhenAsked, arguments: [1_439, 3_905, 5_117, 8_409, 6_934])
     func `rare orders of events keep the promises too`(seed: UInt64) {
         #expect(QueueScenario.run(seed: seed).violations == [])
     }

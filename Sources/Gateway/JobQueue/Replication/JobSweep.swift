@@ -139,8 +139,13 @@ struct JobScrub: Sendable {
         var bytes = 0
         for former in page where bytes < Self.stepBytes {
             var record = former
+            // A fault of the cable or the memory may have passed.
+            record.isDamaged = false
             bytes += try table.checkedContent(of: &record)?.size ?? 0
-            if record.isDamaged != former.isDamaged { try table.save(record) }
+            if record.isDamaged != former.isDamaged {
+                record.offerAgain()
+                try table.save(record)
+            }
             last = record.job.id
         }
         let isOver: Bool = page.count < Self.stepRecords && bytes < Self.stepBytes

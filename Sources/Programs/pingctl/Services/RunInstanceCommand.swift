@@ -181,7 +181,11 @@ struct RunInstanceCommand: GatewayCommand {
         var failure: Int32 = EADDRINUSE
         // Runs that start together begin at different ports, since no command listens yet.
         for step in 0..<ports.count where failure == EADDRINUSE {
-            let number = ports.lowerBound + UInt16((Int(getpid()) + step) % ports.count)
+            var number = ports.lowerBound + UInt16((Int(getpid()) + step) % ports.count)
+            // The command may listen on all addresses, so the port must be free on all.
+            if number == 0, let any = SocketAddress(literal: "0.0.0.0", port: 0) {
+                number = (try? ListeningSocket.unusedAddress(any))?.port ?? 0
+            }
             guard let wanted = SocketAddress(literal: host, port: number) else {
                 throw .cannotListen(address: host, errno: EINVAL)
             }

@@ -144,8 +144,7 @@ struct Configuration: Sendable {
         try checkCombinations()
     }
 
-    /// Refuses values that are possible, but not together.
-    private func checkCombinations() throws(StartFailure) {
+    private func checkListeners() throws(StartFailure) {
         if case .listener(let address)? = proxyAddress, address == http, !address.isAnyPort {
             throw refusal(
                 of: ["proxy-listen"],
@@ -160,6 +159,11 @@ struct Configuration: Sendable {
                 nextStep: "use another one"
             )
         }
+    }
+
+    /// Refuses values that are possible, but not together.
+    private func checkCombinations() throws(StartFailure) {
+        try checkListeners()
         // An observer has no node, whose settings could contradict each other.
         guard try observerSettings() == nil else { return }
         if let dns = dnsAddress, dns.port != 0, dns == bind || .tcp(dns) == http {

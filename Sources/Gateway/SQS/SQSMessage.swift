@@ -3,7 +3,7 @@
 package import JobQueue
 
 /// The parameters of `SendMessage`, or of one entry of its batch.
-package struct SentMessage: Equatable, Sendable {
+package struct SQSMessage: Equatable, Sendable {
     /// Bytes of the body and the attributes; also of all messages of a batch.
     static let sizeLimit: Int = JobContent.payloadLimit
     static let longestDelay: Int = 900
