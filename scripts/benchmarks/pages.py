@@ -6,6 +6,7 @@
 Without PROGRAM, the gateway is Caddy. http2.bash runs this file.
 """
 
+import contextlib
 import http.server
 import re
 import statistics
@@ -70,7 +71,13 @@ def start_gateway(hosts: Hosts, pem: str, program: str) -> None:
         program, "--name", "gateway", "--public-listen", "https://:443", "--public-cert", pem,
         "--publish", "site.test=site", "--service", f"site=http://{application}",
     ] if program else ["env", f"HOME={hosts.folder}", "caddy", "run", "--config", str(file)])
-    wait_for("the site", lambda: curl(hosts) == "")
+
+    def is_served() -> bool:
+        with contextlib.suppress(subprocess.CalledProcessError):
+            return curl(hosts) == ""
+        return False
+
+    wait_for("the site", is_served)
 
 
 def load_page(hosts: Hosts) -> float:
@@ -100,7 +107,8 @@ def measure(hosts: Hosts, trip: int) -> Iterator[str]:
 def main() -> None:
     if sys.argv[1] == "serve":
         http.server.ThreadingHTTPServer.request_queue_size = 256
-        http.server.ThreadingHTTPServer(("127.0.0.1", APPLICATION_PORT), Application).serve_forever()
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", APPLICATION_PORT), Application)
+        server.serve_forever()
     pem, program = [*sys.argv[1:], ""][:2]
     network = Network(2)
     for trip in ROUND_TRIPS:

@@ -44,7 +44,10 @@ func (c *sqsClient) act(action, fields, expected string) error {
 }
 
 func (c *sqsClient) add(queue, first, count int) error {
-	fields := "amz-sdk-invocation-id: " + keyOf(first) + "\r\n"
+	fields := ""
+	if hasKeys {
+		fields = "amz-sdk-invocation-id: " + keyOf(first) + "\r\n"
+	}
 	return c.batch("SendMessageBatch", fields, queue, count, func(index int) {
 		c.body = appendPayload(append(c.body, `"MessageBody":"`...), first+index)
 	})

@@ -163,6 +163,12 @@ package final class QueueClient: Sendable {
             let request = QueueRequest(wanted.action(waiting: .zero), in: queue)
             let asked = members.route(of: request, from: access.roster.localName, silent: silent)
             guard !asked.isEmpty || members.mayGetHolder else { throw .noHolder }
+            if place == nil, .now < end, asked.first.map(calls.isCrowded) == true {
+                place = await pollers.enter(queue, until: end)
+                silentSince = .now
+                if Task.isCancelled { break }
+                continue
+            }
             var pauseTime = Self.retryPause
             for member in asked {
                 let polls = calls.isCrowded(member)
@@ -183,12 +189,7 @@ package final class QueueClient: Sendable {
                 }
                 if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }
                 if !jobs.isEmpty || .now >= end { return jobs }
-                if polls, place == nil {
-                    place = await pollers.enter(queue, until: end)
-                    pauseTime = .zero
-                } else if !waits {
-                    pauseTime = min(Self.pollInterval, end - .now)
-                }
+                if !waits { pauseTime = min(Self.pollInterval, end - .now) }
                 silentSince = .now
                 break
             }
