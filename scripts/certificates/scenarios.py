@@ -124,8 +124,16 @@ def renewals(site: Site) -> str:
             except NO_ANSWER as error:
                 results.append(error)
 
-    for _ in range(2):
-        threading.Thread(target=visit, daemon=True).start()
+    def visit_with_http2() -> None:
+        while not is_over.is_set():
+            lines = subprocess.run(
+                ["curl", "--silent", "--http2", "--insecure", "--noproxy", "*", "--rate", "50/s",
+                 "--output", "/dev/null", "--write-out", "%{http_version} %{http_code}\\n",
+                 f"https://{SITE}/?[1-100]"], capture_output=True, text=True).stdout.splitlines()
+            results.extend(200 if line == "2 200" else line for line in lines)
+
+    for visitor in visit, visit_with_http2:
+        threading.Thread(target=visitor, daemon=True).start()
     expect("three renewals", lambda: seen.add(site.agree()) or len(seen) == 4)
     is_over.set()
     failed = [result for result in results if result != 200]

@@ -2,6 +2,7 @@
 """Celery and Dramatiq with their own workers, in a calm cluster and beside failing nodes."""
 
 import random
+import re
 import signal
 import sys
 import time
@@ -30,6 +31,27 @@ def dramatiq(site: Site) -> None:
     wait_for("Dramatiq's messages", lambda: len(runs(site, "dramatiq")) == 50)
     site.end("dramatiq")
     expect(runs(site, "dramatiq").total(), 50, "runs")
+
+
+def celery_beside_a_restart(site: Site) -> None:
+    """The worker of the recipe, with the lines that let it outlast its node."""
+    page = (Path(__file__).parents[2] / "docs/recipes/celery.md").read_text()
+    parts = re.findall(r"tasks.py <<'END'\n(.*?)^END", page, re.DOTALL | re.MULTILINE)
+    (site.folder / "tasks.py").write_text("".join(parts))
+    broker = site.url(1).replace("http://", f"sqs://any:{TOKEN}@")
+    site.api(1, "/queues/recipe/settings", {"lease": "30s"}, "PATCH")
+    site.run("recipe", TOOLS / "celery", "--app", "tasks", "worker", "--concurrency", "1",
+             "--queues", "recipe", CELERY_BROKER_URL=broker, C_FORCE_ROOT="1")
+    for order in "first", "second":
+        if order == "second":
+            site.end("n1", signal.SIGTERM)
+            time.sleep(5)
+            site.start(1)
+            site.wait_for_members(1, 2, 3)
+        Celery(broker=broker).send_task("tasks.ship", [order], queue="recipe")
+        wait_for(order, lambda: f"shipping {order}" in (site.folder / "recipe.log").read_text())
+        wait_for("its deletion", lambda: site.api(1, "/queues/recipe")["running"] == 0)
+    site.end("recipe")
 
 
 class CeleryRun:

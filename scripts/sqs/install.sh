@@ -9,4 +9,7 @@ cmp --silent "$wanted" "$tools/requirements.txt" && exit
 rm -rf "$tools"
 python3 -m venv "$tools"
 "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$wanted"
+# For the PATH of the pages, which must not get this Python.
+mkdir "$tools/commands"
+ln --symbolic ../bin/aws ../bin/celery "$tools/commands"
 cp "$wanted" "$tools/requirements.txt"

@@ -29,6 +29,7 @@ def scenarios(site: Site, options: argparse.Namespace) -> dict[str, Callable[[],
     return {each.__name__: partial(each, site) for each in clients.SCENARIOS} | {
         "moto": partial(compare, site, range(options.seed, options.seed + options.sequences)),
         "dramatiq": partial(frameworks.dramatiq, site),
+        "restart": partial(frameworks.celery_beside_a_restart, site),
         "celery": run_celery,
     }
 

@@ -31,8 +31,8 @@ final class PageShell {
                 "env", "--default-signal=INT", "/bin/bash", driver.path, folder.path,
             ],
             environment: [
-                "PATH": "\(programs):\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin:"
-                    + Repository.file(".build/sqs/bin").path,
+                "PATH": "\(programs):\(Repository.file(".build/sqs/commands").path):"
+                    + "\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin",
                 "HOME": folder.path, "TMPDIR": folder.path, "LANG": "C.UTF-8",
             ],
             input: .open
