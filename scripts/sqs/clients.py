@@ -32,6 +32,10 @@ def both_protocols(site: Site) -> None:
     job = site.api(2, "/queues/mixed/lease", method="POST")["jobs"][0]
     expect((job["id"], job["text"], job["attributes"], job["attempts"]),
            (uuid.UUID(sent["MessageId"]).hex, "grüß", {"trace": "a1"}, 10_000), "the job")
+    shown = subprocess.run(
+        [site.pingd.with_name("pingctl"), "queues", "show", "mixed", sent["MessageId"], "--url",
+         "http://127.0.0.1:5101", "--token-file", site.tokens], capture_output=True, text=True)
+    expect("grüß" in shown.stdout, True, f"pingctl queues show, with {shown.stderr}")
     site.api(2, "/queues/mixed/ack", {"tokens": [job["token"]]})
 
     site.api(3, "/queues/mixed/jobs", {"base64": "/wA="})

@@ -76,7 +76,10 @@ struct JobChoice: ParsableArguments {
     @OptionGroup
     var queue: QueueArgument
 
-    @Argument(help: ArgumentHelp("Ids of jobs, as queues jobs shows them.", valueName: "id"))
+    @Argument(
+        help: ArgumentHelp("Ids of jobs, as queues jobs shows them.", valueName: "id"),
+        transform: JobCells.id
+    )
     var ids: [String]
 
     /// Sends as many requests to the route `action` as the ids take, and shows their sum.

@@ -137,7 +137,10 @@ struct ShowJobCommand: NodeCommand {
     @OptionGroup
     var queue: QueueArgument
 
-    @Argument(help: ArgumentHelp("Id of the job, as queues jobs shows it.", valueName: "id"))
+    @Argument(
+        help: ArgumentHelp("Id of the job, as queues jobs shows it.", valueName: "id"),
+        transform: JobCells.id
+    )
     var id: String
 
     @OptionGroup(title: "Output")
@@ -198,6 +201,11 @@ struct ShowJobCommand: NodeCommand {
 
 /// The cells that the tables of jobs share.
 enum JobCells {
+    /// The id as the node writes it, also for a `MessageId` of SQS, which has four hyphens more.
+    static func id(_ text: String) -> String {
+        text.utf8.count == 36 ? text.filter { $0 != "-" } : text
+    }
+
     /// A payload for people: its text, or its bytes in base64.
     static func payload(text: String?, base64: String?) -> Table.Cell {
         Table.Cell(text ?? base64.map { "base64 " + $0 } ?? "")
