@@ -31,7 +31,11 @@ import Testing
                 self.client = client
                 client.perform(.want(1 << 20))
             }
-            func receive(_ event: StreamedEvent) { upload.heard.withLock { $0.append(event) } }
+
+            func receive(_ event: StreamedEvent) {
+                upload.heard.withLock { $0.append(event) }
+                if case .end = event { client = nil }
+            }
         }
 
         private let heard = Mutex<[StreamedEvent]>([])

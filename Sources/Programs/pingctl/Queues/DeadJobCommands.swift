@@ -166,7 +166,10 @@ struct DeadJobChoice: ParsableArguments {
     )
     var name: String
 
-    @Argument(help: ArgumentHelp("Ids of jobs, as queues dead shows them.", valueName: "id"))
+    @Argument(
+        help: ArgumentHelp("Ids of jobs, as queues dead shows them.", valueName: "id"),
+        transform: JobCells.id
+    )
     var ids: [String] = []
 
     @Flag(help: "All dead letters of the queue.")
