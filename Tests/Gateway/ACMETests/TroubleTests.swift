@@ -204,6 +204,20 @@ import Testing
         #expect(world.served("new") != nil && world.ca.certificates.count { $0.host == "new" } == 1)
     }
 
+    @Test func `a first certificate that is due at once is renewed, and its successor is held`() {
+        let world = ModelGateways(1, hosts: [])
+        let gateway = world.gateways[0]
+        gateway.skew = 65 * Self.day
+        world.hosts.insert("a")
+        world.reloadAll()
+        world.run(for: 600)
+        #expect(world.ca.certificates.count == 2)
+        world.crash(gateway)
+        world.start(gateway)
+        world.run(for: 2 * Self.day)
+        #expect(world.ca.certificates.count == 2)
+    }
+
     @Test func `a CA that revokes each certificate gets no more orders than it allows`() {
         let world = ModelGateways(2, hosts: ["a"])
         world.run(for: 14 * Self.day) {

@@ -149,6 +149,7 @@ package struct OrderAttempt: Sendable {
         change(&table) { state, now in
             let isEarly = state.current?.summary.isYoung(at: now.wall) == true
             state.history.succeed(isEarly: isEarly, youth: certificate.summary.youth, at: now.wall)
+            state.history.isFirst = state.current == nil ? true : nil
             state.add(certificate, at: now.wall)
             state.order = nil
             state.claim = nil

@@ -133,7 +133,9 @@ package struct Round: Sendable {
         let start = isUnknown ? Self.restoreTime : table.sharing.isEmpty ? 0 : Self.reloadTime
         let present = state.current?.summary
         let paused = state.history.nextOrder(isResumed: state.order != nil)
-        let next = state.isRequested ? 0 : max(paused, present?.holdEnd ?? 0)
+        // A first certificate may be due because its CA has dated it back.
+        let held = state.history.isFirst == true ? nil : present?.holdEnd
+        let next = state.isRequested ? 0 : max(paused, held ?? 0)
         guard hasCome(max(state.nextClaim, state.wantedSince + start), at: now.steady),
             hasCome(next, at: now.wall)
         else { return }

@@ -42,6 +42,8 @@ package struct OrderHistory: Codable, Equatable, Sendable {
     private var pausedUntil: Int64 = 0
     /// The end of the pause after `wasted`.
     private var heldUntil: Int64?
+    /// Set if the latest certificate has replaced none.
+    var isFirst: Bool?
     /// The end of the CA's `Retry-After`.
     package private(set) var refusedUntil: Int64 = 0
 
