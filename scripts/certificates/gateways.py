@@ -119,7 +119,8 @@ class Site:
         self.end_balancer()
         (self.folder / "haproxy.cfg").write_text(
             "global\n maxconn 500\ndefaults\n timeout connect 1s\n timeout client 1m\n"
-            " timeout server 1m\n retries 3\n option redispatch 1\n"
+            # Connections that come together can take turns at the gateways that do not run.
+            " timeout server 1m\n retries 15\n option redispatch 1\n"
             f"listen shop\n mode http\n bind {ROUTER}:3000\n"
             " http-request return content-type text/html string <h1>teapots</h1>\n"
             + "".join(f"listen port{port}\n bind {ROUTER}:{port}\n balance roundrobin\n" + "".join(

@@ -103,6 +103,7 @@ def mistakes(site: Site) -> str:
 
     site.authority.edit = edit
     site.settings["join"] = None
+    site.balance(among=[gateway])
     gateway.settings = {"public-acme-directory": site.authority.origin + "/wrong",
                         "public-acme": "ops@refused.test"}
     gateway.start()

@@ -41,6 +41,10 @@ class Stack:
     def __init__(self, folder: Path, programs: Path, old: Path | None, can_sicken: bool) -> None:
         self.files, self.programs = folder / "srv/guide", folder / "srv/programs"
         shutil.copytree(REPOSITORY / "docs/guide", self.files)
+        if old:
+            # 0.5.0 has no rules for sites.
+            web = self.files / "web.yaml"
+            web.write_text(re.sub(r"^site:\n(?: .*\n)*", "", web.read_text(), flags=re.MULTILINE))
         shutil.copytree(REPOSITORY / "scripts/packaging", folder / "srv/packaging")
         self.programs.mkdir()
         sources = {"pingctl": programs / "pingctl", "pingd-new": programs / "pingd"}
