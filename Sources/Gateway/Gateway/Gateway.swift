@@ -49,22 +49,21 @@ package final class Gateway: Sendable {
         }
         for name in settings.hosts where !HostName.isValid(name) { throw .invalidHostName(name) }
         try validate(settings.listen, settings)
-        do throws(GatewayStartError) {
-            if let listener = settings.sqs { try validate(listener, settings) }
-        } catch {
-            throw .ofSQS(error)
-        }
+        if let listener = settings.sqs { try validate(listener, of: .sqs, settings) }
         switch settings.proxyPlace {
         case .api: return
         case .host(let name):
             guard HostName.isValid(name) else { throw .ofProxy(.invalidHostName(name)) }
-        case .listener(let listener):
-            do throws(GatewayStartError) {
-                try validate(listener, settings)
-            } catch {
-                throw .ofProxy(error)
-            }
+        case .listener(let listener): try validate(listener, of: .proxy, settings)
         }
+    }
+
+    private static func validate(
+        _ listener: GatewaySettings.Listen,
+        of role: ListenerRole,
+        _ settings: GatewaySettings
+    ) throws(GatewayStartError) {
+        do { try validate(listener, settings) } catch { throw role.own(error) }
     }
 
     private static func validate(

@@ -16,7 +16,7 @@ import SQS
 struct QueueActions: Sendable {
     private static let account: String = "000000000000"
     private static let time: Duration = Deadline.holder(after: QueueBudget.copyLimit).time
-    /// Rounds of 10 s; SDKs wait for a minute.
+    /// Each takes `QueueClient.purgeTime`, and SDKs wait for a minute.
     private static let purgeRounds: Int = 3
 
     let client: QueueClient
@@ -132,7 +132,7 @@ struct QueueActions: Sendable {
 
     /// Dead letters stay, as they would in a queue of their own.
     func purge(deletes: Bool) -> Handling {
-        .sqs(within: Self.time + .seconds(10) * Self.purgeRounds) {
+        .sqs(within: Self.time + QueueClient.purgeTime * Self.purgeRounds) {
             var deleted: Int = 0
             for _ in 1...Self.purgeRounds {
                 let result: PurgedJobsBody = try await client.purge(queue)

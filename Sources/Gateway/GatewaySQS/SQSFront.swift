@@ -98,7 +98,7 @@ package struct SQSFront: Sendable {
         var signed: (by: RequestSignature, text: [UInt8])?
         if admission.takesTokens() {
             let signature = try RequestSignature(in: request.fields)
-            try signature.checkAge(atUnixSeconds: WallClock.microseconds / 1_000_000)
+            try signature.checkAge(atUnixSeconds: WallClock.seconds)
             let text: [UInt8] = signature.text(
                 path: request.rawPath,
                 query: request.rawQuery,

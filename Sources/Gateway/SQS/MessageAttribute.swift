@@ -11,11 +11,9 @@ package struct MessageAttribute: Equatable, Sendable {
     package let type: String
     package let value: [UInt8]
 
-    var isBinary: Bool { Self.isBinary(type) }
+    var isBinary: Bool { type.part(before: ".") == "Binary" }
     /// The bytes that count towards the size of a message.
     var size: Int { name.utf8.count + type.utf8.count + value.count }
-
-    private static func isBinary(_ type: String) -> Bool { type.part(before: ".") == "Binary" }
 
     init(name: String, type: String = "String", value: [UInt8]) {
         self.name = name

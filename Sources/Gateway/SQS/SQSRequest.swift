@@ -20,7 +20,7 @@ package struct SQSRequest: Equatable, Sendable {
         case deleteQueue
     }
 
-    /// The items of a batch, each of which may be refused alone; or the one item of a plain action.
+    /// The entries of a batch, which are refused one by one; any other action has one entry.
     package struct Entries<Item: Equatable & Sendable>: Equatable, Sendable {
         /// `nil` without a batch.
         package let ids: [String]?

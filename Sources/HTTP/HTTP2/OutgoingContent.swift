@@ -11,8 +11,6 @@ struct OutgoingContent {
     }
 
     private var pieces: [ArraySlice<UInt8>] = []
-    /// The index of the first piece that is not sent.
-    private var first: Int = 0
     private(set) var count: Int = 0
     var ending: Ending?
     /// Whether libnghttp2 has found nothing to send, and must be told of more.
@@ -31,6 +29,7 @@ struct OutgoingContent {
     /// Moves bytes into a frame, and returns their number.
     mutating func move(into frame: UnsafeMutableRawBufferPointer) -> Int {
         var moved: Int = 0
+        var first: Int = 0
         while moved < frame.count, first < pieces.count {
             let piece: ArraySlice<UInt8> = pieces[first].prefix(frame.count - moved)
             piece.withUnsafeBytes {
@@ -41,7 +40,7 @@ struct OutgoingContent {
             if pieces[first].isEmpty { first += 1 }
         }
         count -= moved
-        pieces.removeFirst(exchange(&first, with: 0))
+        pieces.removeFirst(first)
         return moved
     }
 }

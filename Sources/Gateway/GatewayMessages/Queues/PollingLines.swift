@@ -6,7 +6,7 @@ import Synchronization
 /// The workers for whose waiting a holder's lane has no room, in a line for each queue.
 ///
 /// Only the first of a line polls. When it has jobs or may wait at the holder, the next asks at
-/// once. So thousands of idle workers cost what one does, and a burst of jobs reaches them all.
+/// once. So a burst of jobs reaches all workers, and an idle one asks only when its wait ends.
 final class PollingLines: Sendable {
     struct Place: Equatable, Sendable {
         fileprivate let queue: String

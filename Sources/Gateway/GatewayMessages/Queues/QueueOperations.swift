@@ -11,7 +11,7 @@ import WireSecurity
 extension QueueClient {
     package static let purgedStates: Set<JobView.State> = [.waiting, .delayed, .running]
     /// How long one purge works; its result says if there is more.
-    static let purgeTime: Duration = .seconds(10)
+    package static let purgeTime: Duration = .seconds(10)
 
     /// See `SettingsChange.leastRevision`.
     package static var nextRevision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }

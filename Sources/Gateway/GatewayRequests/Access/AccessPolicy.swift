@@ -173,10 +173,13 @@ package final class AccessPolicy: Sendable {
                 return .notPermitted(permission, isTokenAtFault: true)
             }
         }
-        guard let permission else { return nil }
-        if let refusal = refusal(of: permission, toCertificate: head.clientNames) { return refusal }
-        guard !allowed.contains(permission) else { return nil }
-        return .notPermitted(permission, isTokenAtFault: false)
+        return permission.flatMap { refusal(of: $0, whateverTheTokenOf: head.clientNames) }
+    }
+
+    /// Why the client's certificate or `--http-allow` refuses this; `nil` if neither does.
+    func refusal(of permission: Permission, whateverTheTokenOf clientNames: [String]) -> Problem? {
+        refusal(of: permission, toCertificate: clientNames)
+            ?? (allows(permission) ? nil : .notPermitted(permission, isTokenAtFault: false))
     }
 
     /// The service to which a request is proxied; as in the router, a host beats the path.
@@ -188,7 +191,7 @@ package final class AccessPolicy: Sendable {
         return path[2].lowercased()
     }
 
-    func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {
+    private func refusal(of permission: Permission, toCertificate names: [String]) -> Problem? {
         guard !names.isEmpty, !Permission.granted(to: names).contains(permission) else {
             return nil
         }
@@ -214,8 +217,7 @@ package final class AccessPolicy: Sendable {
         guard tokens.shown(in: fields.values(of: "Authorization"))?.queues.isEmpty == false else {
             return refusal(of: permission, to: fields, clientNames: names)
         }
-        return refusal(of: permission, toCertificate: names)
-            ?? (allows(permission) ? nil : .notPermitted(permission, isTokenAtFault: false))
+        return refusal(of: permission, whateverTheTokenOf: names)
     }
 
     func allows(_ permission: Permission) -> Bool { allowed.contains(permission) }

@@ -20,8 +20,7 @@ package struct SigningClient: Sendable {
             refusedTokens.note(refusal, of: "/queues/\(queue ?? "")")
             return refusal
         }
-        return policy.refusal(of: permission, toCertificate: clientNames)
-            ?? (policy.allows(permission) ? nil : .notPermitted(permission, isTokenAtFault: false))
+        return policy.refusal(of: permission, whateverTheTokenOf: clientNames)
     }
 
     private func refusalByToken(of permission: Permission, at queue: String?) -> Problem? {

@@ -53,7 +53,7 @@ enum TransportLimits {
 
     /// How long a request may take to its application after its visitor has left.
     ///
-    /// A safe request must not wait in a queue for long: nobody wants its response.
+    /// A safe request gets little time: it changes nothing, and its response has no reader.
     static func lingerTime(of method: HTTPMethod) -> Duration {
         [.get, .head, .options].contains(method) ? .seconds(1) : .seconds(60)
     }

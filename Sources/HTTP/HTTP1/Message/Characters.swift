@@ -130,7 +130,7 @@ extension Span<UInt8> {
         return index
     }
 
-    /// The index of the first colon; the end of `range` if there is none.
+    /// The index of the first colon, or the end of `range` without a colon.
     @inline(__always)
     func firstColon(in range: Range<Int>) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101
