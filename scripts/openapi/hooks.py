@@ -94,8 +94,10 @@ def filter_case(context, case):
         names = addresses if isinstance(addresses, list) else [addresses]
         if any(isinstance(name, str) and name and not name.isprintable() for name in names):
             return False
-    # Names of consumers have a number of bytes, not of characters.
-    names = [query.get("consumer"), (case.path_parameters or {}).get("name")]
+    # Names have a number of bytes, and a description can only count characters.
+    names = [*query.values(), *(case.path_parameters or {}).values()]
+    if case.path == "/events" and isinstance(query.get("name"), list):
+        names += query["name"]
     if isinstance(case.body, dict):
         names.append(case.body.get("consumer"))
     if any(isinstance(name, str) and len(name.encode()) > 255 for name in names):

@@ -6,8 +6,8 @@
 /// tried at once and without backtracking, 64 of their characters in one operation (Shift-And,
 /// after Baeza-Yates and Gonnet, 1992). So a request line full of patterns cannot occupy a thread.
 package struct Glob: Equatable, Sendable {
-    /// The longest pattern.
-    package static let maximumBytes = 256
+    /// The longest pattern, in code points, as `maxLength` of `openapi.yaml` counts them.
+    package static let maximumLength: Int = 256
 
     /// A pattern has one position for its start, and one behind each character but `*`.
     private struct Positions: Equatable, Sendable {
@@ -40,7 +40,7 @@ package struct Glob: Equatable, Sendable {
 
     /// Adds a pattern; returns false if it is too long.
     package mutating func add(_ pattern: String) -> Bool {
-        guard pattern.utf8.count <= Self.maximumBytes else { return false }
+        guard pattern.unicodeScalars.count <= Self.maximumLength else { return false }
         var position = count
         starts.insert(position)
         for scalar in pattern.unicodeScalars {

@@ -97,6 +97,11 @@ import Testing
         #expect(try #require(Glob(pattern)).matches(name) == matches)
     }
 
+    @Test func `the length of a pattern counts in characters, as the description says`() {
+        #expect(Glob(String(repeating: "ü", count: 256)) != nil)
+        #expect(Glob(String(repeating: "ü", count: 257)) == nil)
+    }
+
     @Test func `a hostile pattern costs no more than its length times the name's`() throws {
         let pattern = try #require(Glob(String(repeating: "*a", count: 127) + "b"))
         #expect(!pattern.matches(String(repeating: "a", count: 5_000)))

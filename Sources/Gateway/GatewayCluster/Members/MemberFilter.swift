@@ -45,7 +45,7 @@ package struct MemberFilter: Equatable, Sendable {
             guard names.add(pair.value) else {
                 throw .invalidRequest(
                     field: "name",
-                    reason: "name must be a pattern of at most \(Glob.maximumBytes) bytes."
+                    reason: "name must be a pattern of at most \(Glob.maximumLength) characters."
                 )
             }
         default:
