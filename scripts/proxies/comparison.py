@@ -25,7 +25,8 @@ REASONS: dict[str, Callable[[Exchange, str, Any, Any], bool]] = {
 def outcome(application: Application, port: int, plan: Exchange) -> Outcome:
     target, noted = application.expect(plan)
     seen = visit(port, plan, target)
-    noted.arrived.wait(1)
+    # pingd passes every request on, however late; the others drop some.
+    noted.arrived.wait(10 if port in OWN.values() else 1)
     return {"client": seen, "application": tuple(noted.requests)}
 
 

@@ -2,8 +2,10 @@
 """Carries out the client's side of an exchange, over HTTP/1.1 or HTTP/2."""
 
 import contextlib
+import fcntl
 import socket
 import ssl
+import termios
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -42,12 +44,22 @@ def connect(port: int, protocol: str, source: str = "127.0.0.1") -> socket.socke
 
 
 def leave(peer: socket.socket) -> None:
-    """Ends in order; a close with unread bytes, such as TLS's tickets, would be a reset."""
+    """Ends in order, once the proxy's system has all that was sent.
+
+    Bytes that come after the close, such as TLS's tickets, cause a reset, and that drops what
+    still waits to be sent.
+    """
+    end = time.monotonic() + 10
     with contextlib.suppress(OSError):
         peer.shutdown(socket.SHUT_WR)
         peer.settimeout(0.05)
-        while peer.recv(65_536):
-            pass
+        while time.monotonic() < end:
+            try:
+                if not peer.recv(65_536):
+                    return
+            except TimeoutError:
+                if not any(fcntl.ioctl(peer, termios.TIOCOUTQ, bytes(4))):
+                    return
 
 
 def judge(plan: Exchange, status: int, fields: dict[str, str], got: bytes, is_whole: bool) -> Seen:
