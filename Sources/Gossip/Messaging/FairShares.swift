@@ -12,12 +12,16 @@ package struct FairShares<User: Hashable & Sendable>: Sendable {
 
     package init() {}
 
+    /// Whether a user who has `holding` places gets another.
+    @inlinable
+    package static func grants(holding: Int, free: Int) -> Bool { holding / 4 < free }
+
     /// Takes one of `places`; returns `false` if the user has its share, or has `limit`.
     @inlinable
     package mutating func take(_ user: User, of places: Int, atMost limit: Int = .max) -> Bool {
         let index: Dictionary<User, Int>.Index? = counts.index(forKey: user)
         let count: Int = index.map { counts.values[$0] } ?? 0
-        guard count < limit, count / 4 < places - total else { return false }
+        guard count < limit, Self.grants(holding: count, free: places - total) else { return false }
         if let index { counts.values[index] += 1 } else { counts[user] = 1 }
         total += 1
         return true

@@ -84,12 +84,12 @@ import Testing
 
     @Test func `the end of a node waits for requests, but not for streams or later ones`() async {
         let limit = StreamLimit()
-        let first = limit.admit(.clients(of: "shop"))
+        let first = HeldPermit(limit, .clients(of: "shop"))
         let soon = ContinuousClock.now + .milliseconds(50)
         await limit.finishRequests(until: soon)
         #expect(.now >= soon)
-        first?.becomeEndless()
-        let later = limit.admit(.clients(of: "shop"))
+        first?.permit.becomeEndless()
+        let later = HeldPermit(limit, .clients(of: "shop"))
         let end = ContinuousClock.now + .waitLimit
         await limit.finishRequests(until: end)
         #expect(.now < end)
@@ -98,7 +98,28 @@ import Testing
 
     @Test func `streams leave descriptors for everything else`() {
         let limit = StreamLimit(descriptors: 1_000)
-        let places = (0..<2_000).compactMap { limit.admit(.clients(of: "s\($0 % 50)")) }
+        let places = (0..<2_000).compactMap { HeldPermit(limit, .clients(of: "s\($0 % 50)")) }
         #expect((700...750).contains(places.count))
+    }
+
+    @Test func `a share keeps its count among many others, and gets its permits back`() {
+        let limit = StreamLimit(1)
+        var held = HeldPermit(limit, .clients(of: "shop"))
+        weak let unused = limit.share(of: .clients(of: "gone"))
+        for number in 0..<1_000 { #expect(HeldPermit(limit, .clients(of: "s\(number)")) != nil) }
+        #expect(unused == nil)
+        #expect(held != nil && HeldPermit(limit, .clients(of: "shop")) == nil)
+        held = nil
+        #expect(HeldPermit(limit, .clients(of: "shop")) != nil)
+    }
+}
+
+/// A permit that fits into an array.
+final class HeldPermit {
+    var permit: StreamLimit.Permit
+
+    init?(_ limit: StreamLimit, _ key: StreamLimit.Key) {
+        guard let permit = limit.share(of: key).admit() else { return nil }
+        self.permit = permit
     }
 }

@@ -22,7 +22,7 @@ import Wire
             "b.test/api": "api",
         ]
         .compactMap { place, name in ServiceName(name).flatMap { Publication(place, service: $0) } }
-        return SiteTable(settings)
+        return SiteTable(settings) { ServiceRoute($0, StreamLimit()) }
     }()
 
     private func result(_ host: String, _ path: String) -> String {
@@ -109,6 +109,7 @@ import Wire
         #expect(try admitted(50, from: "192.0.2.2") == 50)
         #expect(try admitted(50, from: "192.0.2.3") == 50)
         #expect(try admitted(800, from: "127.0.0.1") == 480)
-        #expect((0..<800).compactMap { _ in streams.admit(.instances(of: "web")) }.count == 100)
+        let held = (0..<800).compactMap { _ in HeldPermit(streams, .instances(of: "web")) }
+        #expect(held.count == 100)
     }
 }

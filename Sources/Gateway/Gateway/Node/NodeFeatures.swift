@@ -89,8 +89,8 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         monitor = RequestMonitor(log: parts.accessLog)
-        traffic = ServiceTraffic(access: access, counts: proxyCounts)
         streams = proxy?.streams ?? StreamLimit()
+        traffic = ServiceTraffic(access: access, streams: streams, counts: proxyCounts)
         requests = RequestProxy(
             access: access,
             services: localServices,

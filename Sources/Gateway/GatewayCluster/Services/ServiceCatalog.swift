@@ -91,7 +91,7 @@ package struct Service: Sendable {
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.
 package final class ServiceCatalog: Sendable {
     /// The version of the roster.
-    let version: UInt64
+    package let version: UInt64
     /// False while the node has not found its cluster, so that instances may be missing.
     package let isComplete: Bool
     /// The members that are alive or suspect, and whose latest record has not arrived.

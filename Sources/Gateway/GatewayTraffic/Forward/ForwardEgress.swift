@@ -17,7 +17,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     private var address: LoopAddress?
     /// Held until the end, so that a drain waits for the connection.
     private var request: Application.OpenRequest?
-    private var place: StreamPlace?
+    private var permit: StreamLimit.Permit?
     /// The addresses of the application that have not been tried.
     private var addresses: [SocketAddress] = []
     private(set) var pump: StreamPump?
@@ -48,16 +48,17 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
                 speaksHTTP: false,
                 noticesTo: address
             )
-            guard !request.application.exceedsConnections,
-                let place = forwarder.streams.admit(.instances(of: target.service.text))
-            else { throw ProxyRefusal(.overloaded, "It has too many connections.") }
-            place.becomeEndless()
+            let application: Application = request.application
+            if !application.exceedsConnections { permit = application.streams.admit() }
+            guard permit != nil else {
+                throw ProxyRefusal(.overloaded, "It has too many connections.")
+            }
+            permit?.becomeEndless()
             request.becomeStream()
-            self.request = request
-            self.place = place
+            self.request = consume request
             forwarder.counts.forwardsServed.increment()
             call.perform(.share(target.service.text))
-            addresses = request.application.backend.upstream?.addresses ?? []
+            addresses = application.backend.upstream?.addresses ?? []
             connect(after: .unreachable("its name is unknown"))
         } catch {
             ConnectReply.refused(error).send(by: call)
@@ -68,10 +69,9 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     /// Tries the next address, or refuses the call with the last error.
     private func connect(after last: UpstreamError) {
         closeSocket()
-        guard let request else { return }
-        let backend: ProxyBackend = request.application.backend
+        guard let backend = request?.application.backend else { return }
         guard !addresses.isEmpty else {
-            request.failed(last)
+            request?.failed(last)
             backend.upstream?.resolveAgain()
             let code: ProxyRefusal.Code = last == .overloaded ? .overloaded : .unreachable
             ConnectReply.refused(ProxyRefusal(code, last.sentence)).send(by: call)
@@ -88,13 +88,13 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     }
 
     func ready(_ readiness: Readiness) {
-        guard let pump, let request else { return }
+        guard let pump, let caller = request?.caller else { return }
         guard member == nil else { return pump.ready(readiness) }
         if let error = pump.connectError() { return connect(after: .unreachable("\(error)")) }
         timer.take().map(loop.cancel)
-        member = request.caller
+        member = caller
         addresses = []
-        connections.watch(request.caller)
+        connections.watch(caller)
         ConnectReply.connected.send(by: call)
         pump.ready(readiness)
         pump.start(call) { [self] in if $0 == .complete { close() } else { cancel() } }
@@ -121,7 +121,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         guard connections.remove(handle) else { return }
         closeSocket()
         request = nil
-        place = nil
+        permit = nil
         address.take().map(loop.dismiss)
     }
 

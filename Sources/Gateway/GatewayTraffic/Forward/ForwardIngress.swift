@@ -15,7 +15,7 @@ import ServiceRouting
 ///
 /// No byte is read before an application has accepted the connection. So until then, any failure
 /// can go on to another instance.
-final class ForwardIngress: ForwardEnd {
+final class ForwardIngress: ForwardEnd, AttemptWatcher {
     /// How long a client waits for instances that are not known yet, or may soon be back.
     static let searchTime: Duration = .seconds(5)
     private static let searchInterval: Duration = .milliseconds(50)
@@ -30,8 +30,10 @@ final class ForwardIngress: ForwardEnd {
     private let key: Affinity?
     private var record: RequestRecord
     private var history = AttemptHistory(.other, target: "")
-    private var current: (attempt: ServiceTraffic.Attempt, call: CallHandle)?
-    private var place: StreamPlace?
+    private var current: (attempt: ServiceRoute.Attempt, call: CallHandle)?
+    private let route: ServiceRoute
+    private var address: LoopAddress?
+    private var permit: StreamLimit.Permit?
     private var pump: StreamPump?
     /// The other end, if the instance is on this host.
     private weak var localEnd: ForwardEgress?
@@ -52,6 +54,7 @@ final class ForwardIngress: ForwardEnd {
         self.forwarder = forwarder
         self.connections = connections
         handle = ForwardHandle(remote: connections.loop.remote)
+        route = forwarder.traffic.route(to: forward.service)
         key = forwarder.traffic.affinity(of: client, forwardedTo: forward.service)
         record = RequestRecord(.connection(from: client))
         record.service = forward.service
@@ -61,8 +64,9 @@ final class ForwardIngress: ForwardEnd {
         connections.add(self, as: handle)
         forwarder.counts.forwards.increment()
         pump = try? StreamPump(socket, on: loop, for: self)
-        place = forwarder.streams.admit(.clients(of: forward.service.text))
-        guard pump != nil, place != nil else {
+        address = loop.admit(self)
+        permit = route.streams.admit()
+        guard pump != nil, permit != nil else {
             return refuse(.tooManyStreams(to: forward.service.text))
         }
         search()
@@ -75,7 +79,12 @@ final class ForwardIngress: ForwardEnd {
         let catalog: ServiceCatalog = forwarder.access.roster.servicesSoFar
         do throws(Problem) {
             let service: Service = try catalog.service(forward.service)
-            if let first = traffic.begin(at: service, key: key, isTCP: true) { return call(first) }
+            let all: Candidates = service[isTCP: true]
+            if let address,
+                let first = traffic.begin(on: route, among: all, key: key, watcher: address)
+            {
+                return call(first)
+            }
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
             throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
         } catch {
@@ -94,10 +103,7 @@ final class ForwardIngress: ForwardEnd {
                 ?? (loop.now < forwarder.start + Self.searchTime)
     }
 
-    private func call(_ attempt: ServiceTraffic.Attempt) {
-        traffic.watch(attempt) { [handle] number, _, isCertain in
-            handle.post { ($0 as? ForwardIngress)?.interrupt(number, isCertain: isCertain) }
-        }
+    private func call(_ attempt: ServiceRoute.Attempt) {
         record.attempts += 1
         record.instance = attempt.instance
         let listener: CallListener = handle.listener(attempt: attempt.number)
@@ -106,11 +112,11 @@ final class ForwardIngress: ForwardEnd {
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )
         timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
-            interrupt(attempt.number, isCertain: true)
+            interrupt(attempt.number, after: .timedOut, isCertain: true)
         }
     }
 
-    private func callMember(_ attempt: ServiceTraffic.Attempt, _ listener: @escaping CallListener)
+    private func callMember(_ attempt: ServiceRoute.Attempt, _ listener: @escaping CallListener)
         -> CallHandle
     {
         var order = CallOrder(
@@ -127,7 +133,7 @@ final class ForwardIngress: ForwardEnd {
     }
 
     /// Makes the other end on this loop, so that the two pumps can splice their sockets.
-    private func connectHere(_ attempt: ServiceTraffic.Attempt, _ listener: @escaping CallListener)
+    private func connectHere(_ attempt: ServiceRoute.Attempt, _ listener: @escaping CallListener)
         -> CallHandle
     {
         let egress = ForwardEgress(.direct(to: listener), among: connections)
@@ -138,7 +144,7 @@ final class ForwardIngress: ForwardEnd {
     }
 
     /// Leaves a member that hangs; without another instance, only if `isCertain`.
-    private func interrupt(_ number: UInt64, isCertain: Bool) {
+    func interrupt(_ number: UInt64, after _: AttemptFailure, isCertain: Bool) {
         guard member == nil, let attempt = current?.attempt, attempt.number == number else {
             return
         }
@@ -148,8 +154,15 @@ final class ForwardIngress: ForwardEnd {
 
     /// Calls another instance; returns whether there is one.
     private func move(after problem: Problem) -> Bool {
-        guard let former = current?.attempt,
-            let next = traffic.repeated(former, key: key, after: .notReached, &history, isTCP: true)
+        guard let former = current?.attempt, let address,
+            let next = traffic.retry(
+                former,
+                key: key,
+                after: .notReached,
+                &history,
+                watcher: address,
+                isTCP: true
+            )
         else { return false }
         record.noteRepeat(after: problem, forwarder.monitor)
         endAttempt(hasFailed: true)
@@ -180,13 +193,13 @@ final class ForwardIngress: ForwardEnd {
         if !move(after: problem) { refuse(problem) }
     }
 
-    private func connected(_ attempt: ServiceTraffic.Attempt, _ call: CallHandle) {
+    private func connected(_ attempt: ServiceRoute.Attempt, _ call: CallHandle) {
         timer.take().map(loop.cancel)
         member = attempt.member
         if let other = localEnd?.pump { pump?.pair(with: other) }
         connections.watch(attempt.member)
-        traffic.responded(attempt, to: history.target, status: 200)
-        place?.becomeEndless()
+        route.responded(attempt, to: history.target, status: 200)
+        permit?.becomeEndless()
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
         var reader = PostgresCancelReader()
         pump?.observer = { [weak self] bytes in
@@ -201,7 +214,7 @@ final class ForwardIngress: ForwardEnd {
             case .complete:
                 // The call ends by itself; a cancel would drop the bytes that the lane still has.
                 current = nil
-                traffic.end(attempt, hasFailed: false)
+                route.end(attempt, hasFailed: false)
                 close()
             case .socketFailed: abort(RequestRecord.clientLeft)
             case .callFailed: abort("connection-reset")
@@ -241,7 +254,7 @@ final class ForwardIngress: ForwardEnd {
         timer.take().map(loop.cancel)
         guard let (attempt, call) = current.take() else { return }
         call.perform(.cancel(.cancelled))
-        traffic.end(attempt, hasFailed: hasFailed)
+        route.end(attempt, hasFailed: hasFailed)
     }
 
     private func close() {
@@ -249,6 +262,7 @@ final class ForwardIngress: ForwardEnd {
         record.bytesIn = pump?.bytesRead ?? 0
         record.bytesOut = pump?.bytesWritten ?? 0
         pump.take()?.stop()
+        address.take().map(loop.dismiss)
         forwarder.monitor.note(record)
     }
 }

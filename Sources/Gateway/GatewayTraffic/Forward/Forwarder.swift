@@ -21,7 +21,6 @@ package final class Forwarder: Sendable {
 
     let access: NodeAccess
     let traffic: ServiceTraffic
-    let streams: StreamLimit
     let monitor: RequestMonitor
     let counts: ProxyCounts
     let start: Instant = MonotonicClock.now
@@ -34,7 +33,6 @@ package final class Forwarder: Sendable {
     package init(beside proxy: RequestProxy, logger: Logger) {
         access = proxy.access
         traffic = proxy.traffic
-        streams = proxy.streams
         monitor = proxy.monitor
         counts = proxy.counts
         self.services = proxy.services

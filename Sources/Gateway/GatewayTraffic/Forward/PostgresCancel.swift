@@ -64,7 +64,7 @@ struct PostgresCancel: Sendable {
 
     let request: [UInt8]
     /// The attempt that carries the client's own connection.
-    let original: ServiceTraffic.Attempt
+    let original: ServiceRoute.Attempt
 
     /// Returns when all servers have closed their connections, or after `timeout`.
     func sendCopies(through access: NodeAccess) async {

@@ -3,6 +3,7 @@
 import Determinism
 import HTTPClient
 import Reactor
+import ServiceRouting
 import Synchronization
 
 /// The program at one address of an instance, with the requests that this node proxies to it.
@@ -47,6 +48,8 @@ final class Application: Sendable {
     let backend: ProxyBackend
     let place: ApplicationPlace
     let speaksHTTP: Bool
+    /// Limits the requests and connections to all instances of the service at this node.
+    let streams: StreamLimit.Share
     private let connectionLimit: Int
     private let report: @Sendable (Application, Event) -> Void
     private let state = Mutex(State())
@@ -61,6 +64,7 @@ final class Application: Sendable {
         self.report = report
         place = ApplicationPlace(definition.address)
         speaksHTTP = definition.speaksHTTP
+        streams = backend.streams.share(of: .instances(of: definition.name.text))
         connectionLimit = definition.connections ?? .max
     }
 
@@ -110,8 +114,8 @@ final class Application: Sendable {
         }
     }
 
-    /// Stands for a request to the application, which is open until this is released.
-    final class OpenRequest: Sendable {
+    /// Stands for a request to the application, which is open for as long as this exists.
+    struct OpenRequest: ~Copyable, Sendable {
         let application: Application
         let caller: String
 

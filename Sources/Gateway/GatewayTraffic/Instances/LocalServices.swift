@@ -286,16 +286,17 @@ package final class LocalServices: Sendable {
     ) throws(ProxyRefusal) -> Application.OpenRequest {
         let service: ServiceName = target.service
         // The request is counted under the lock, so that no drain and no new rule can miss it.
-        let (request, access): (Application.OpenRequest?, ServiceAccess?) = state.withLock {
-            let chosen: Application? = $0.table.application(
-                for: service,
-                target.id,
-                speaksHTTP: speaksHTTP
-            )
-            return (
-                chosen.map { Application.OpenRequest(of: caller, at: $0, noticesTo: user) },
-                $0.access
-            )
+        var access: ServiceAccess?
+        let request: Application.OpenRequest? = state.withLock { state in
+            access = state.access
+            guard
+                let chosen = state.table.application(
+                    for: service,
+                    target.id,
+                    speaksHTTP: speaksHTTP
+                )
+            else { return nil }
+            return Application.OpenRequest(of: caller, at: chosen, noticesTo: user)
         }
         guard let access else {
             throw ProxyRefusal(.unreachable, "It is starting; try again.")

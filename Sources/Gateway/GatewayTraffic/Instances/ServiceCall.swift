@@ -69,15 +69,14 @@ extension LocalServices: Applications {
         )
     }
 
-    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
-        throws(ProxyRefusal) -> (ProxyBackend, Application.OpenRequest?)
+    func admit(_ caller: String, to target: ServiceCall.Target, noticesTo user: LoopAddress)
+        throws(ProxyRefusal) -> Admission
     {
         do {
-            let request = try admit(caller, to: target, speaksHTTP: true, noticesTo: user)
-            return (request.application.backend, request)
+            return Admission(try admit(caller, to: target, speaksHTTP: true, noticesTo: user))
         } catch {
             guard error.code == .noUpstream, let proxy else { throw error }
-            return (proxy, nil)
+            return proxy.admit(caller, to: target, noticesTo: user)
         }
     }
 }

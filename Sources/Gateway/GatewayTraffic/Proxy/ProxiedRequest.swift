@@ -13,7 +13,7 @@ import ServiceRouting
 ///
 /// The request is one loop around a fresh `Attempt`, until a response begins or `Failover` allows
 /// no other instance.
-final class ProxiedRequest: StreamedListener, TransportListener {
+final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher {
     /// The request at one member.
     private struct Attempt {
         let member: String
@@ -41,7 +41,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     private var record: RequestRecord
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
-    private var place: StreamPlace?
+    private var permit: StreamLimit.Permit?
     /// `nil` for a request to one member's upstream.
     private var failover: Failover?
     private var attempt: Attempt?
@@ -67,14 +67,42 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     func begin(with client: any StreamedClient) {
         self.client = client
         proxy.counts.requests.increment()
+        let address: LoopAddress = client.loop.admit(self)
+        self.address = address
         do throws(Problem) {
-            let course: RequestProxy.Course = try proxy.course(of: order)
-            place = course.place
-            failover = course.failover
-            address = client.loop.admit(self)
-            attempt(at: course.member)
+            attempt(at: try firstMember(address))
         } catch {
             refuse(error)
+        }
+    }
+
+    /// Takes the request's permit, and chooses its first instance.
+    private func firstMember(_ address: LoopAddress) throws(Problem) -> String {
+        guard !proxy.access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        switch order.destination {
+        case .member(let name):
+            permit = proxy.streams.share(of: .clients(of: name)).admit()
+            guard permit != nil else { throw .tooManyStreams(to: name) }
+            return name
+        case .service(let route):
+            let resolved: ServiceRoute.Resolved =
+                try route.resolve(
+                    in: proxy.access.roster,
+                    needsAllMembers: order.key?.needsAllMembers == true
+                )
+            permit = route.streams.admit()
+            guard permit != nil else { throw .tooManyStreams(to: route.name.text) }
+            let all: Candidates = resolved.service.candidates
+            guard
+                let first = proxy.traffic.begin(
+                    on: route,
+                    among: all,
+                    key: order.key,
+                    watcher: address
+                )
+            else { throw .noHealthyInstance(resolved.service) }
+            failover = Failover(first, of: proxy.traffic, for: order)
+            return first.member
         }
     }
 
@@ -91,7 +119,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     }
 
     private func send(to member: String) throws(TransportFailure) {
-        guard let loop = client?.loop, let address else { return }
+        guard let loop = client?.loop else { return }
         record.attempts += 1
         record.instance = failover?.attempt?.instance ?? InstanceKey(member)
         let transport: any RequestTransport = try proxy.transport(
@@ -103,11 +131,6 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         )
         let isLocal: Bool = type(of: transport) == ApplicationTransport.self
         attempt = Attempt(member: member, transport: transport, isLocal: isLocal)
-        failover?.watch { number, failure, isCertain in
-            address.post {
-                ($0 as? ProxiedRequest)?.interrupt(number, after: failure, isCertain: isCertain)
-            }
-        }
         if record.attempts > 1, let kept = failover?.body {
             if !kept.content.isEmpty { transport.write(kept.content) }
             if let trailers = kept.trailers { transport.finish(trailers: trailers) }
@@ -121,7 +144,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     private func conclude(_ failure: TransportFailure, at member: String) -> String? {
         attempt.take()?.transport.cancel()
         let problem = failure.problem(at: member, isIdempotent: order.head.method.isIdempotent)
-        if let next = failover?.move(after: failure.kind, problem) {
+        if let address, let next = failover?.move(after: failure.kind, problem, watcher: address) {
             record.noteRepeat(after: problem, proxy.monitor)
             return next
         }
@@ -140,7 +163,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
     /// Leaves an instance that hangs, if the request may be repeated or has not been sent.
     ///
     /// Other requests wait on until `isCertain`, because a late response is better than an error.
-    private func interrupt(_ number: UInt64, after failure: AttemptFailure, isCertain: Bool) {
+    func interrupt(_ number: UInt64, after failure: AttemptFailure, isCertain: Bool) {
         guard case .awaited = reply, let attempt, failover?.attempt?.number == number else {
             return
         }
@@ -148,7 +171,8 @@ final class ProxiedRequest: StreamedListener, TransportListener {
             attempt.member,
             isIdempotent: order.head.method.isIdempotent
         )
-        guard let next = failover?.move(after: failure, problem) else {
+        guard let address, let next = failover?.move(after: failure, problem, watcher: address)
+        else {
             return attempt.transport.withdraw(evenIfSent: isCertain)
         }
         record.noteRepeat(after: problem, proxy.monitor)
@@ -266,7 +290,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         }
         let response: Response = order.front.response(head, from: failover?.home, through: relay)
         let isStream: Bool = head.isStream
-        if isStream { place?.becomeEndless() }
+        if isStream { permit?.becomeEndless() }
         record.status = Int(head.status.code)
         record.respond(attemptedAt: failover?.attempt?.start, isStream: isStream, proxy.monitor)
         failover?.responded(head.status)
@@ -372,7 +396,7 @@ final class ProxiedRequest: StreamedListener, TransportListener {
         attempt.take()?.transport.cancel()
         failover?.end()
         failover = nil
-        place = nil
+        permit = nil
         download = Download()
         proxy.monitor.note(record)
         // A `HeldUpload` and its request refer to each other.

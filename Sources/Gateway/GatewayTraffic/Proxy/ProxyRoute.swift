@@ -104,7 +104,8 @@ package struct ProxyRoute: Sendable {
 
     private func service(of request: Request) throws(Problem) -> RequestProxy.Destination {
         let catalog: ServiceCatalog = proxy.access.roster.servicesSoFar
-        return .service(try catalog.service(named: request.parameters["name"] ?? "").name)
+        let name: ServiceName = try catalog.service(named: request.parameters["name"] ?? "").name
+        return .service(proxy.traffic.route(to: name))
     }
 
     private func front(_ request: Request, below segments: Int) -> ProxyFront {

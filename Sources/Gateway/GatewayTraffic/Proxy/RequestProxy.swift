@@ -39,7 +39,7 @@ package final class RequestProxy: Sendable {
     enum Destination: Sendable {
         /// The application that this member has as its upstream.
         case member(String)
-        case service(ServiceName)
+        case service(ServiceRoute)
     }
 
     /// A request that is accepted, and has no instance yet.
@@ -52,14 +52,6 @@ package final class RequestProxy: Sendable {
         let front: any ClientFront
         /// Bytes of the body that this node has collected, and so can give to any instance.
         var heldBytes: Int = 0
-    }
-
-    /// Where a request goes first.
-    struct Course {
-        let member: String
-        let place: StreamPlace
-        /// For a request to a service, which may go on to other members.
-        var failover: Failover?
     }
 
     /// The field that tells the instance's node whose login a request is a step of.
@@ -114,7 +106,7 @@ package final class RequestProxy: Sendable {
         var record = RequestRecord(.request(request))
         record.site = site
         record.forwardedClient = front.forwardedClient
-        if case .service(let name) = destination { record.service = name }
+        if case .service(let route) = destination { record.service = route.name }
         let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {
@@ -189,7 +181,7 @@ package final class RequestProxy: Sendable {
     func transport(
         of head: RequestFrame,
         to member: String,
-        _ attempt: ServiceTraffic.Attempt?,
+        _ attempt: ServiceRoute.Attempt?,
         on loop: EventLoop,
         for listener: any TransportListener
     ) throws(TransportFailure) -> any RequestTransport {
@@ -242,50 +234,6 @@ package final class RequestProxy: Sendable {
     private func hops(to destination: Destination) -> UInt32 {
         guard case .member(let name) = destination else { return 2 }
         return access.roster.isLocal(name) ? 1 : 2
-    }
-
-    /// Chooses the first instance.
-    func course(of order: Order) throws(Problem) -> Course {
-        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        let head = order.head
-        let key = order.key
-        switch order.destination {
-        case .member(let name):
-            return Course(member: name, place: try place(at: name))
-        case .service(let name):
-            let service: Service = try service(name, hasKey: key?.needsAllMembers == true)
-            let place: StreamPlace = try place(at: name.text)
-            guard let first = traffic.begin(at: service, key: key) else {
-                throw .noHealthyInstance(service)
-            }
-            let failover = Failover(
-                first,
-                of: traffic,
-                key: key,
-                for: head,
-                holding: order.heldBytes
-            )
-            return Course(member: first.member, place: place, failover: failover)
-        }
-    }
-
-    private func place(at name: String) throws(Problem) -> StreamPlace {
-        guard let place = streams.admit(.clients(of: name)) else { throw .tooManyStreams(to: name) }
-        return place
-    }
-
-    /// A healthy instance serves even before all members are known.
-    private func service(_ name: ServiceName, hasKey: Bool) throws(Problem) -> Service {
-        let catalog: ServiceCatalog = access.roster.servicesSoFar
-        let service: Service = try catalog.service(name)
-        guard !service.candidates.isEmpty else {
-            guard catalog.isComplete else { throw .membersNotKnown }
-            let speaksHTTP: Bool = service.instances.contains { $0.offer.scheme != .tcp }
-            throw speaksHTTP ? .noHealthyInstance(service) : .notProxied(name)
-        }
-        // A key could lead to the wrong instance while the right one is not known yet.
-        guard !hasKey || catalog.knowsMembers(of: name) else { throw catalog.notKnown(name) }
-        return service
     }
 }
 

@@ -17,77 +17,100 @@ package final class StreamLimit: Sendable {
         case instances(of: String)
     }
 
-    private struct State: Sendable {
-        var each: Int
-        var shares = FairShares<Key>()
+    /// What all shares have in common.
+    fileprivate final class Totals: Sendable {
+        let budget: DescriptorBudget
+        let limit: Int
+        let limitOfEach: Atomic<Int>
+        let open = Atomic<Int>(0)
         /// The requests that the node's end waits for; those that begin after it are not counted.
-        var awaited: Int = 0
-        var isEnding: Bool = false
+        let awaited = Atomic<Int>(0)
+        let isEnding = Atomic<Bool>(false)
+
+        init(each: Int, descriptors: Int) {
+            budget = DescriptorBudget(of: max(64, descriptors))
+            limit = descriptors - descriptors / 4
+            limitOfEach = Atomic(each)
+        }
+    }
+
+    /// The open streams of one key.
+    final class Share: Sendable {
+        private let totals: Totals
+        private let takesDescriptor: Bool
+        private let open = Atomic<Int>(0)
+
+        fileprivate init(_ key: Key, among totals: Totals) {
+            self.totals = totals
+            takesDescriptor = if case .instances = key { true } else { false }
+        }
+
+        /// Returns the permit for one more stream; `nil` at the limit.
+        func admit() -> Permit? {
+            let held: Int = open.add(1, ordering: .relaxed).oldValue
+            let free: Int = totals.limit - totals.open.add(1, ordering: .relaxed).oldValue
+            guard held < totals.limitOfEach.load(ordering: .relaxed),
+                FairShares<Key>.grants(holding: held, free: free),
+                !takesDescriptor || totals.budget.take()
+            else {
+                uncount()
+                return nil
+            }
+            let isAwaited: Bool = !totals.isEnding.load(ordering: .relaxed)
+            if isAwaited { totals.awaited.add(1, ordering: .relaxed) }
+            return Permit(share: self, isAwaited: isAwaited)
+        }
+
+        fileprivate func stopAwaiting() { totals.awaited.subtract(1, ordering: .relaxed) }
+
+        fileprivate func release() {
+            if takesDescriptor { totals.budget.release() }
+            uncount()
+        }
+
+        private func uncount() {
+            open.subtract(1, ordering: .relaxed)
+            totals.open.subtract(1, ordering: .relaxed)
+        }
+    }
+
+    /// Counts one stream for as long as it exists.
+    struct Permit: ~Copyable {
+        fileprivate let share: Share
+        fileprivate var isAwaited: Bool
+
+        deinit {
+            if isAwaited { share.stopAwaiting() }
+            share.release()
+        }
+
+        /// Notes that waiting will not bring an end, as with a WebSocket.
+        mutating func becomeEndless() {
+            if exchange(&isAwaited, with: false) { share.stopAwaiting() }
+        }
     }
 
     package static let standard: Int = 16_384
 
-    let budget: DescriptorBudget
-    private let total: Int
-    private let state: Mutex<State>
+    private let totals: Totals
+    private let shares = ObjectRegistry<Key, Share>()
 
     package init(_ each: Int = standard, descriptors: Int = Descriptor.limit) {
-        total = descriptors - descriptors / 4
-        budget = DescriptorBudget(of: max(64, descriptors))
-        state = Mutex(State(each: each))
+        totals = Totals(each: each, descriptors: descriptors)
     }
 
+    var budget: DescriptorBudget { totals.budget }
+
     /// Changes the limit of each service; open streams stay.
-    package func set(_ each: Int) { state.withLock { $0.each = each } }
+    package func set(_ each: Int) { totals.limitOfEach.store(each, ordering: .relaxed) }
 
     /// Returns when the requests that are open now have ended or have become endless, or at `end`.
     package func finishRequests(until end: ContinuousClock.Instant) async {
-        state.withLock { $0.isEnding = true }
-        while state.withLock({ $0.awaited > 0 }), .now < end, !Task.isCancelled {
+        totals.isEnding.store(true, ordering: .relaxed)
+        while totals.awaited.load(ordering: .relaxed) > 0, .now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
 
-    /// Returns the place of one more stream; `nil` at the limit.
-    func admit(_ key: Key) -> StreamPlace? {
-        state.withLock { state in
-            guard state.shares.take(key, of: total, atMost: state.each) else { return nil }
-            if case .instances = key, !budget.take() {
-                state.shares.release(key)
-                return nil
-            }
-            if !state.isEnding { state.awaited += 1 }
-            return StreamPlace(key, self, isAwaited: !state.isEnding)
-        }
-    }
-
-    fileprivate func stopAwaiting() { state.withLock { $0.awaited -= 1 } }
-
-    fileprivate func release(_ key: Key) {
-        if case .instances = key { budget.release() }
-        state.withLock { $0.shares.release(key) }
-    }
-}
-
-/// Counts against a `StreamLimit` until it is released.
-final class StreamPlace: Sendable {
-    private let key: StreamLimit.Key
-    private let limit: StreamLimit
-    private let isAwaited: Atomic<Bool>
-
-    fileprivate init(_ key: StreamLimit.Key, _ limit: StreamLimit, isAwaited: Bool) {
-        self.isAwaited = Atomic(isAwaited)
-        self.key = key
-        self.limit = limit
-    }
-
-    deinit {
-        becomeEndless()
-        limit.release(key)
-    }
-
-    /// Notes that waiting will not bring an end, as with a WebSocket.
-    func becomeEndless() {
-        if isAwaited.exchange(false, ordering: .relaxed) { limit.stopAwaiting() }
-    }
+    func share(of key: Key) -> Share { shares.object(for: key) { Share(key, among: totals) } }
 }

@@ -93,7 +93,7 @@ struct PublicFront: ClientFront {
         }
         if !clients.isEmpty { fields.append(.forwardedFor, clients) }
         fields.append(
-            "X-Forwarded-Host",
+            .forwardedHost,
             isFromProxy ? request.fields[.forwardedHost] ?? host : host
         )
         fields.append(.forwardedProto, isSecure ? "https" : "http")

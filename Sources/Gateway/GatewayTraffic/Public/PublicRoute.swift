@@ -20,9 +20,9 @@ package final class PublicRoute: Sendable {
         let sites: SiteTable
         let list: SiteList
 
-        init(_ settings: PublicSettings) {
+        init(_ settings: PublicSettings, _ traffic: ServiceTraffic) {
             self.settings = settings
-            sites = SiteTable(settings)
+            sites = SiteTable(settings, route: traffic.route)
             list = SiteList(settings)
         }
     }
@@ -43,7 +43,7 @@ package final class PublicRoute: Sendable {
     private let visitors: VisitorQuota
     private let passwords = PasswordGate()
     private let challenges = ChallengeFiles()
-    private let rules = Mutex(Rules(PublicSettings()))
+    private let rules: Mutex<Rules>
     private let sources = Mutex(Sources())
     private let answers = Mutex<ChallengeAnswers?>(nil)
     /// When the listeners may close; `nil` until the node begins to stop.
@@ -52,6 +52,7 @@ package final class PublicRoute: Sendable {
     package init(proxy: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
         self.proxy = proxy
         self.monitor = monitor
+        rules = Mutex(Rules(PublicSettings(), proxy.traffic))
         visitors = VisitorQuota(streams.budget)
     }
 
@@ -103,7 +104,7 @@ package final class PublicRoute: Sendable {
             if let identity = settings.identity {
                 for server in sources.servers { server.replaceIdentity(with: identity) }
             }
-            let next = Rules(settings)
+            let next = Rules(settings, proxy.traffic)
             rules.withLock { $0 = next }
         }
     }
@@ -177,7 +178,7 @@ package final class PublicRoute: Sendable {
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
-        guard let key = route.key, path.hasPrefix("/") else {
+        guard let key = route.key, let service = route.service, path.hasPrefix("/") else {
             guard site.isRedirected, path.hasPrefix("/"),
                 let target = rules.settings.redirect(of: host)
             else { return reply(.bare(.notFound), error: "not-found") }
@@ -198,11 +199,11 @@ package final class PublicRoute: Sendable {
         }
         if let refusal = request.refusalOfGRPC { return reply(refusal, error: "grpc") }
         guard !route.isPlain else {
-            return proxy.serve(request, client, front: front, to: .service(key.service), for: key)
+            return proxy.serve(request, client, front: front, to: .service(service), for: key)
         }
         let own = SiteFront(front, of: request, at: host, route, rules.settings.pages)
         return guarded(request, front, by: policy, rules.settings.proxies) { [proxy] in
-            proxy.serve(request, client, front: own, to: .service(key.service), for: key)
+            proxy.serve(request, client, front: own, to: .service(service), for: key)
         }
     }
 

@@ -49,8 +49,9 @@ package struct Publication: Equatable, Sendable {
 final class SiteRoute: Sendable {
     let prefix: String
     fileprivate let loose: LoosePath?
-    /// `nil` if nothing is published there.
+    /// `nil` if nothing is published there, as is `service`.
     let key: SiteKey?
+    let service: ServiceRoute?
     let policy: SitePolicy
     let stickiness: Stickiness?
     /// Whether a `PublicFront` alone serves its requests.
@@ -60,7 +61,8 @@ final class SiteRoute: Sendable {
         _ host: String,
         _ prefix: String,
         among places: [Publication],
-        _ settings: PublicSettings
+        _ settings: PublicSettings,
+        _ route: (ServiceName) -> ServiceRoute
     ) {
         self.prefix = prefix
         loose = LoosePath(prefix)
@@ -72,6 +74,7 @@ final class SiteRoute: Sendable {
             let isOnly: Bool = places.count { $0.service == place.service } == 1
             return SiteKey(place.host + (isOnly ? place.prefix : ""), place.service)
         }
+        service = longest.map { route($0.service) }
         policy = SitePolicy.of(host, prefix, among: settings.rules)
         stickiness = longest.flatMap { settings.stickiness[$0.service] }
         isPlain =
@@ -95,12 +98,13 @@ struct SiteTable: Sendable {
             _ host: String,
             _ places: [Publication],
             isRedirected: Bool,
-            _ settings: PublicSettings
+            _ settings: PublicSettings,
+            _ route: (ServiceName) -> ServiceRoute
         ) {
             let ruled: [String] = settings.rules.keys.filter { $0.covers(host: host) }.map(\.prefix)
             let routes: [SiteRoute] = Set(places.map(\.prefix) + ruled + [""])
                 .sorted { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
-                .map { SiteRoute(host, $0, among: places, settings) }
+                .map { SiteRoute(host, $0, among: places, settings, route) }
             self.routes = routes
             self.isRedirected = isRedirected
             requiresTLS = host.hasPrefix("*") ? nil : settings.requiresTLS(host)
@@ -134,7 +138,7 @@ struct SiteTable: Sendable {
     private let sites: [String: Site]
 
     /// A redirected host has a site without services, which hides the site of a wildcard.
-    init(_ settings: PublicSettings) {
+    init(_ settings: PublicSettings, route: (ServiceName) -> ServiceRoute) {
         let places: [String: [Publication]] = Dictionary(
             grouping: settings.publications,
             by: \.host
@@ -153,7 +157,8 @@ struct SiteTable: Sendable {
                 host,
                 places[served] ?? [],
                 isRedirected: places[served] == nil,
-                settings
+                settings,
+                route
             )
         }
         self.sites = sites

@@ -3,11 +3,12 @@
 import GatewayCluster
 import GatewayRequests
 import HTTP1
+import Reactor
 import ServiceRouting
 import Synchronization
 
 /// The way of one request through the instances of a service; `ProxiedRequest` keeps it.
-final class Failover {
+struct Failover: ~Copyable {
     /// The header with which a client keeps its requests at one instance.
     static let keyField: String = "Pingd-Key"
 
@@ -15,7 +16,7 @@ final class Failover {
     private let key: Affinity?
     private var history: AttemptHistory
     /// `nil` once the request has ended.
-    private(set) var attempt: ServiceTraffic.Attempt?
+    private(set) var attempt: ServiceRoute.Attempt?
     /// The body so far; `nil` if it is no longer buffered.
     private(set) var body: KeptBody?
     /// The error of an attempt that may have been carried out.
@@ -23,23 +24,17 @@ final class Failover {
     /// The client gets it in place of a later error, which could say that nothing was done.
     private(set) var doubt: Problem?
 
-    init(
-        _ first: ServiceTraffic.Attempt,
-        of traffic: ServiceTraffic,
-        key: Affinity?,
-        for request: RequestFrame,
-        holding heldBytes: Int
-    ) {
-        body = KeptBody(held: heldBytes)
+    init(_ first: ServiceRoute.Attempt, of traffic: ServiceTraffic, for order: RequestProxy.Order) {
+        body = KeptBody(held: order.heldBytes)
         attempt = first
         self.traffic = traffic
-        self.key = key
+        key = order.key
         let method: AttemptHistory.Method =
-            switch request.method {
+            switch order.head.method {
             case .put, .delete: .idempotent
-            default: request.method.isIdempotent ? .safe : .other
+            default: order.head.method.isIdempotent ? .safe : .other
             }
-        history = AttemptHistory(method, target: request.target)
+        history = AttemptHistory(method, target: order.head.target)
     }
 
     /// The instance that the client should come back to; `nil` if its own is only passed over now.
@@ -51,26 +46,25 @@ final class Failover {
         return traffic.has(wanted, in: attempt.service) ? nil : attempt.instance
     }
 
-    func watch(_ interrupt: @escaping ServiceTraffic.Interruption) {
-        if let attempt { traffic.watch(attempt, interrupt) }
-    }
-
-    func keep(_ content: [UInt8]) {
+    mutating func keep(_ content: [UInt8]) {
         if body?.add(content) == false { body = nil }
     }
 
-    func keep(trailers: HeaderFields) { body?.trailers = trailers }
+    mutating func keep(trailers: HeaderFields) { body?.trailers = trailers }
 
-    /// Notes the head of the response, after which the request is never repeated.
-    func responded(_ status: HTTPStatus) {
+    /// Notes the head of the response, after which the request has no retry.
+    mutating func responded(_ status: HTTPStatus) {
         body = nil
-        if let attempt { traffic.responded(attempt, to: history.target, status: Int(status.code)) }
+        guard let attempt else { return }
+        attempt.route.responded(attempt, to: history.target, status: Int(status.code))
     }
 
     /// Moves the request to another instance; returns its member, or `nil` if the request stays.
-    func move(after failure: AttemptFailure, _ problem: Problem) -> String? {
+    mutating func move(after failure: AttemptFailure, _ problem: Problem, watcher: LoopAddress)
+        -> String?
+    {
         guard let former = attempt, body != nil,
-            let next = traffic.repeated(former, key: key, after: failure, &history)
+            let next = traffic.retry(former, key: key, after: failure, &history, watcher: watcher)
         else { return nil }
         end(after: failure)
         if failure.leavesDoubt { doubt = problem }
@@ -79,9 +73,9 @@ final class Failover {
     }
 
     /// Ends the present attempt, if that has not happened yet.
-    func end(after failure: AttemptFailure? = nil) {
+    mutating func end(after failure: AttemptFailure? = nil) {
         guard let attempt = attempt.take() else { return }
-        traffic.end(attempt, hasFailed: failure != nil && failure != .final)
+        attempt.route.end(attempt, hasFailed: failure != nil && failure != .final)
     }
 }
 

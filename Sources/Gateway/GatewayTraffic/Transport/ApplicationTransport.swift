@@ -39,7 +39,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     private var counts: ProxyCounts?
     /// Held until the end, so that a drain waits for the request.
     private var open: Application.OpenRequest?
-    private var place: StreamPlace?
+    private var permit: StreamLimit.Permit?
     private var upstream: ActiveRequest?
     /// The part of the request's body that is beyond the upstream's window, and its end.
     private var backlog: (content: ArraySlice<UInt8>, trailers: HeaderFields?) = ([], nil)
@@ -68,24 +68,33 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         let address: LoopAddress = loop.admit(self)
         self.address = address
         do throws(ProxyRefusal) {
-            let backend: ProxyBackend
-            (backend, open) = try applications.backend(for: caller, target, noticesTo: address)
-            try send(from: caller, to: target.service, at: backend)
+            let admission: Admission = try applications.admit(
+                caller,
+                to: target,
+                noticesTo: address
+            )
+            let (backend, streams) = (admission.backend, admission.streams)
+            open = admission.request
+            try send(from: caller, at: backend, within: streams)
         } catch {
             close()
             throw error
         }
     }
 
-    private func send(from caller: String, to service: ServiceName, at backend: ProxyBackend)
+    private func send(
+        from caller: String,
+        at backend: ProxyBackend,
+        within streams: StreamLimit.Share
+    )
         throws(ProxyRefusal)
     {
         counts = backend.counts
         backend.counts.served.increment()
         let admitted: ProxyBackend.Admitted = try backend.admit(head, from: caller)
         addresses = admitted.address
-        place = backend.streams.admit(.instances(of: service.text))
-        guard place != nil else {
+        permit = streams.admit()
+        guard permit != nil else {
             backend.counts.broken.increment()
             throw .tooManyStreams
         }
@@ -198,7 +207,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         guard proxied.isStream, length != BodyLength.none || status == .switchingProtocols else {
             return
         }
-        place?.becomeEndless()
+        permit?.becomeEndless()
         ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
         if status == .switchingProtocols, fields.upgradesToWebSocket {
             farewell = WebSocketFarewell()
@@ -261,7 +270,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         listener = nil
         upstream = nil
         open = nil
-        place = nil
+        permit = nil
         address.take().map(loop.dismiss)
     }
 }
@@ -291,16 +300,36 @@ extension ApplicationTransport: ApplicationUser {
 
 /// Finds the application that a member's request may reach.
 protocol Applications: Sendable {
-    /// `user` gets the notices about the request; the request is `nil` without an instance.
-    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
-        throws(ProxyRefusal) -> (ProxyBackend, Application.OpenRequest?)
+    /// `user` gets the notices about the request.
+    func admit(_ caller: String, to target: ServiceCall.Target, noticesTo user: LoopAddress)
+        throws(ProxyRefusal) -> Admission
+}
+
+/// Where an admitted request goes.
+struct Admission: ~Copyable {
+    let backend: ProxyBackend
+    let streams: StreamLimit.Share
+    /// `nil` without an instance.
+    let request: Application.OpenRequest?
+
+    init(_ request: consuming Application.OpenRequest) {
+        backend = request.application.backend
+        streams = request.application.streams
+        self.request = consume request
+    }
+
+    fileprivate init(_ backend: ProxyBackend, for service: ServiceName) {
+        self.backend = backend
+        streams = backend.streams.share(of: .instances(of: service.text))
+        request = nil
+    }
 }
 
 /// A backend alone serves every request itself.
 extension ProxyBackend: Applications {
-    func backend(for caller: String, _ target: ServiceCall.Target, noticesTo user: LoopAddress)
-        -> (ProxyBackend, Application.OpenRequest?)
+    func admit(_ caller: String, to target: ServiceCall.Target, noticesTo user: LoopAddress)
+        -> Admission
     {
-        (self, nil)
+        Admission(self, for: target.service)
     }
 }

@@ -33,7 +33,7 @@ final class LaneTransport: RequestTransport {
     init(
         _ head: RequestFrame,
         to member: String,
-        _ attempt: ServiceTraffic.Attempt?,
+        _ attempt: ServiceRoute.Attempt?,
         by node: any ClusterNode,
         on loop: EventLoop,
         for listener: any TransportListener

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayCluster
+import GatewayRequests
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// All that a request needs to reach one service: instances, balancer, retry budget and limit.
+///
+/// A site points at its route, which reads the catalogue only when the roster has changed. All
+/// threads share the route, so that an instance that fails on one is ejected on all. Requests to
+/// different services take different locks.
+final class ServiceRoute: Sendable {
+    /// What the catalogue says about the service, in one version of the roster.
+    final class Resolved: Sendable {
+        fileprivate let version: UInt64
+        let service: Service
+        /// Why a key could lead to the wrong instance; `nil` once all members are known.
+        fileprivate let unknownMembers: Problem?
+
+        /// A healthy instance serves even before all members are known.
+        fileprivate init(_ name: ServiceName, in catalog: ServiceCatalog) throws(Problem) {
+            let service: Service = try catalog.service(name)
+            guard !service.candidates.isEmpty else {
+                guard catalog.isComplete else { throw .membersNotKnown }
+                let speaksHTTP: Bool = service.instances.contains { $0.offer.scheme != .tcp }
+                throw speaksHTTP ? .noHealthyInstance(service) : .notProxied(name)
+            }
+            self.service = service
+            version = catalog.version
+            unknownMembers = catalog.knowsMembers(of: name) ? nil : catalog.notKnown(name)
+        }
+    }
+
+    /// One request at one instance.
+    struct Attempt: Sendable {
+        let route: ServiceRoute
+        /// Grows with each attempt of the route.
+        let number: UInt64
+        let instance: InstanceKey
+        let start: Instant
+        /// The attempt's slot in `State.waiting`, until it has a response or has ended.
+        fileprivate let slot: Int
+
+        var service: ServiceName { route.name }
+        var member: String { instance.member }
+    }
+
+    /// An attempt without a response.
+    struct Wait: Sendable {
+        let number: UInt64
+        let instance: InstanceKey
+        let start: Instant
+        fileprivate let watcher: LoopAddress
+
+        func interrupt(after failure: AttemptFailure, isCertain: Bool) {
+            watcher.post { [number] in
+                ($0 as? any AttemptWatcher)?.interrupt(number, after: failure, isCertain: isCertain)
+            }
+        }
+    }
+
+    enum Retry {
+        case begun(Attempt)
+        /// The method, the failure or the lack of another instance forbids it.
+        case impossible
+        case overBudget
+    }
+
+    private struct Load: Sendable {
+        var balancer = Balancer(seed: .random(in: 0 ... .max))
+        var budget: RetryBudget
+        var quick = QuickTargets()
+    }
+
+    private struct State: Sendable {
+        var resolved: Resolved?
+        /// `nil` after a minute without requests.
+        var load: Load?
+        var waiting = Slots<Wait>()
+        var lastAttempt: UInt64 = 0
+        /// `nil` unless requests have waited for long.
+        var hang: HangWatch?
+
+        /// Returns whether the attempt was still waiting.
+        mutating func endWait(of attempt: Attempt) -> Bool {
+            guard waiting[attempt.slot]?.number == attempt.number else { return false }
+            waiting.remove(at: attempt.slot)
+            return true
+        }
+
+        mutating func forgetIdle(at now: Instant) {
+            load?.balancer.forgetIdle(at: now)
+            if load?.balancer.isEmpty == true { load = nil }
+            if hang?.isIdle(at: now) == true { hang = nil }
+        }
+    }
+
+    let name: ServiceName
+    /// Limits the requests and connections of this node's clients to the service.
+    let streams: StreamLimit.Share
+    private let state = Mutex(State())
+
+    init(_ name: ServiceName, _ streams: StreamLimit) {
+        self.name = name
+        self.streams = streams.share(of: .clients(of: name.text))
+    }
+
+    /// Returns the service with its instances for HTTP, or throws why it has none.
+    func resolve(in roster: Roster, needsAllMembers: Bool) throws(Problem) -> Resolved {
+        let resolved: Resolved
+        if let known = state.withLock({ $0.resolved }), known.version == roster.version {
+            resolved = known
+        } else {
+            resolved = try Resolved(name, in: roster.servicesSoFar)
+            state.withLock { $0.resolved = resolved }
+        }
+        if needsAllMembers, let problem = resolved.unknownMembers { throw problem }
+        return resolved
+    }
+
+    // MARK: Attempts
+
+    /// Chooses the instance for a new request; `watcher` is the address of an `AttemptWatcher`.
+    func begin(among candidates: Candidates, key: Affinity?, watcher: LoopAddress) -> Attempt? {
+        let now: Instant = MonotonicClock.now
+        return state.withLock { state in
+            if state.load == nil { state.load = Load(budget: RetryBudget(at: now)) }
+            state.load?.budget.earn()
+            return choose(among: candidates, key, watcher, &state, at: now)
+        }
+    }
+
+    /// Chooses another instance, among those that `remaining` returns, for a failed request.
+    func retry(
+        after failure: AttemptFailure,
+        key: Affinity?,
+        watcher: LoopAddress,
+        among remaining: (QuickTargets) -> Candidates?
+    ) -> Retry {
+        let now: Instant = MonotonicClock.now
+        return state.withLock { state in
+            guard let left = (state.load?.quick).flatMap(remaining) else { return .impossible }
+            guard state.load?.budget.pay(after: failure, at: now) == true else {
+                return .overBudget
+            }
+            return choose(among: left, key, watcher, &state, at: now).map { .begun($0) }
+                ?? .impossible
+        }
+    }
+
+    private func choose(
+        among candidates: Candidates,
+        _ key: Affinity?,
+        _ watcher: LoopAddress,
+        _ state: inout State,
+        at now: Instant
+    ) -> Attempt? {
+        guard let instance = state.load?.balancer.begin(among: candidates, for: key, at: now) else {
+            return nil
+        }
+        state.lastAttempt += 1
+        let number: UInt64 = state.lastAttempt
+        let wait = Wait(number: number, instance: instance, start: now, watcher: watcher)
+        let slot: Int = state.waiting.insert(wait)
+        return Attempt(route: self, number: number, instance: instance, start: now, slot: slot)
+    }
+
+    /// Notes the head of a response.
+    func responded(_ attempt: Attempt, to target: QuickTargets.Digest, status: Int) {
+        let now: Instant = MonotonicClock.now
+        let time: Duration = now - attempt.start
+        state.withLock { state in
+            if state.endWait(of: attempt) { state.hang?.responded(after: time, at: now) }
+            state.load?.balancer.responded(attempt.instance, status: status, after: time, at: now)
+            if status < 400 { state.load?.quick.note(target, answeredAfter: time) }
+        }
+    }
+
+    func end(_ attempt: Attempt, hasFailed: Bool) {
+        state.withLock { state in
+            if state.endWait(of: attempt), !hasFailed,
+                MonotonicClock.now - attempt.start >= HangWatch.waitTime
+            {
+                state.hang?.abandoned()
+            }
+            if hasFailed { state.load?.balancer.failed(attempt.instance, at: MonotonicClock.now) }
+            state.load?.balancer.end(at: attempt.instance)
+        }
+    }
+
+    // MARK: Instances that hang
+
+    /// Counts the long waits towards a silence, and returns all waits, the oldest first.
+    func reviewWaits(at now: Instant) -> [Wait] {
+        state.withLock { state in
+            let waits: [Wait] = state.waiting.all.sorted { $0.number < $1.number }
+            for wait in waits where now - wait.start >= HangWatch.waitTime {
+                if state.hang == nil { state.hang = HangWatch() }
+                state.hang?.waits(wait.number, since: wait.start, at: now)
+            }
+            state.forgetIdle(at: now)
+            return waits
+        }
+    }
+
+    /// `nil` unless the service seems to hang.
+    func silence(at now: Instant) -> HangWatch.Silence? {
+        state.withLock { $0.hang?.silence(at: now) }
+    }
+
+    /// Ejects the instances of a member that does not answer, and returns the waits for them.
+    func fellSilent(_ member: String, at now: Instant) -> [Wait] {
+        state.withLock { state in
+            state.load?.balancer.fellSilent(member, at: now)
+            return state.waiting.all.filter { $0.instance.member == member }
+        }
+    }
+
+    /// Whether a new route would behave the same.
+    var isIdle: Bool {
+        state.withLock { state in
+            state.forgetIdle(at: MonotonicClock.now)
+            return state.load == nil && state.hang == nil
+        }
+    }
+}
+
+/// The object on a loop that has a `ServiceRoute.Attempt`.
+protocol AttemptWatcher: AnyObject {
+    /// The attempt's instance hangs; `isCertain` if gossip misses its member too.
+    func interrupt(_ attempt: UInt64, after failure: AttemptFailure, isCertain: Bool)
+}
