@@ -110,94 +110,108 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         program("calling-node", "Memberlist", logging, in: "Examples/calling-node"),
         program("ping-pong", "Memberlist", logging, in: "Examples/ping-pong"),
     ],
-    "Gateway": [
+    "Gateway/Shared": [
         module("GatewayAPI", "JSONText", "TextForms"),
-        module("Findings", "GatewayAPI", "TextForms"),
-        module("DNS", "TextForms"),
-        module("ACME", "GatewayAPI", "JSONText", "TextForms"),
-        module("JobQueue", "Determinism", "TextForms", "Wire"),
-        module("SQS", "JobQueue", "GatewayAPI", "HTTP1", "JSONText", "TextForms"),
-        module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
-        module("MessageBuffers", "BoundedCollections", "Determinism", "Messaging", deque),
-        module("OutboxProtocol", "Determinism", deque, heap),
-        module("OutboxSimulation", "OutboxProtocol", "Simulation", "Determinism"),
-        module("ServiceRouting", "Determinism", "TextForms"),
-        module(
-            "Journal",
-            "CLinux",
-            "CSQLite",
-            "JobQueue",
-            "Reactor",
-            "Counting",
-            "Determinism",
-            "TextForms",
-            "OutboxProtocol",
-            deque
+        .target(
+            name: "Journal",
+            dependencies: [
+                "CLinux", "CSQLite", "JobQueue", "Reactor", "Counting", "Determinism", "TextForms",
+                "OutboxProtocol", deque,
+            ]
         ),
-        // The layers of the API; each uses only earlier ones.
         .target(
             name: "GatewayRequests",
             dependencies: [
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText", "Journal",
-                "Memberlist", "Reactor", "TLS", "TextForms", "Findings", logging,
+                "Memberlist", "Messaging", "Reactor", "TLS", "TextForms", "Findings", logging,
             ]
         ),
+    ],
+    "Gateway/Cluster": [
         .target(
             name: "GatewayCluster",
             dependencies: [
-                "GatewayRequests", "BoundedCollections", "Determinism", "GatewayAPI", "HTTP1",
-                "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist", "Messaging",
-                "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms", "Wire", deque,
-                "Findings", "MessageBuffers", logging,
+                "GatewayRequests", "BoundedCollections", "Counting", "Determinism", "GatewayAPI",
+                "HTTP1", "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist",
+                "Messaging", "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms",
+                "Wire", "Findings", deque, logging,
             ]
-        ),
+        )
+    ],
+    "Gateway/Messages": [
+        module("MessageBuffers", "BoundedCollections", "Determinism", "Messaging", deque),
+        module("OutboxProtocol", "Determinism", deque, heap),
+        module("OutboxSimulation", "OutboxProtocol", "Simulation", "Determinism"),
         .target(
             name: "GatewayMessages",
             dependencies: [
                 "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
-                "Serf", "TextForms", "Wire", "WireSecurity", "JobQueue", "OutboxProtocol", deque,
+                "Serf", "TextForms", "Wire", "WireSecurity", "OutboxProtocol", deque,
                 "MessageBuffers", logging,
+            ]
+        ),
+    ],
+    "Gateway/Jobs": [
+        module("JobQueue", "Determinism", "TextForms", "Wire"),
+        module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
+        module("SQS", "JobQueue", "GatewayAPI", "HTTP1", "JSONText", "TextForms"),
+        .target(
+            name: "GatewayJobs",
+            dependencies: [
+                "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
+                "HTTP1", "HTTPServer", "JSONText", "JobQueue", "Journal", "Memberlist", "Reactor",
+                "TextForms", "WireSecurity", deque, logging,
             ]
         ),
         .target(
             name: "GatewaySQS",
             dependencies: [
-                "GatewayMessages", "GatewayRequests", "GatewayAPI", "HTTP1", "HTTPServer",
+                "GatewayJobs", "GatewayRequests", "GatewayAPI", "HTTP1", "HTTPServer",
                 "JSONText", "JobQueue", "Reactor", "SQS", "TLS", "TextForms", "WireSecurity",
             ]
         ),
+    ],
+    "Gateway/Traffic": [
+        module("ServiceRouting", "Determinism", "TextForms"),
+        module("ACME", "GatewayAPI", "JSONText", "TextForms"),
+        module("DNS", "TextForms"),
         .target(
             name: "GatewayTraffic",
             dependencies: [
-                "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "DNS",
-                "Determinism", "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist",
-                "Messaging", "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal",
-                "MemberAddresses", "Wire", "JSONText", "ACME", "Findings", "Terminal",
-                "WireSecurity", "CZlib", "CCrypt", deque, logging,
+                "GatewayCluster", "GatewayRequests", "Counting", "DNS", "Determinism", "GatewayAPI",
+                "HTTP1", "HTTPClient", "HTTPServer", "Memberlist", "Messaging", "Reactor",
+                "ServiceRouting", "TLS", "TextForms", "Journal", "MemberAddresses", "Wire",
+                "JSONText", "ACME", "Findings", "Terminal", "WireSecurity", "CZlib", "CCrypt",
+                deque, logging,
             ]
         ),
+    ],
+    "Gateway/Health": [
+        module("Findings", "GatewayAPI", "TextForms"),
         .target(
             name: "GatewayHealth",
             dependencies: [
-                "GatewayCluster", "GatewayMessages", "GatewayRequests", "Counting", "Determinism",
-                "GatewayAPI", "HTTP1", "HTTPServer", "Inspection", "JSONText", "Journal",
-                "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor", "ServiceRouting", "TLS",
-                "TextForms", "Wire", "WireSecurity", deque, "Findings", "GatewayTraffic", logging,
+                "GatewayCluster", "GatewayJobs", "GatewayMessages", "GatewayRequests",
+                "GatewayTraffic", "Counting", "Determinism", "GatewayAPI", "HTTP1", "HTTPServer",
+                "Inspection", "JSONText", "Journal", "LinkDiagnosis", "Memberlist",
+                "PrometheusText", "Reactor", "ServiceRouting", "TLS", "TextForms", "Wire",
+                "WireSecurity", "Findings", deque, logging,
             ]
         ),
+    ],
+    "Gateway": [
         .target(
             name: "Gateway",
             dependencies: [
-                "GatewayCluster", "GatewayHealth", "GatewayMessages", "GatewayRequests",
-                "GatewaySQS", "GatewayTraffic", "Counting", "GatewayAPI", "HTTP1", "HTTPServer",
-                "JSONText",
-                "Journal", "Memberlist", "Messaging", "Reactor", "Serf", "TLS",
-                "MessageBuffers", "ServiceRouting", "TextForms", "WireSecurity", "Findings",
-                logging,
+                "GatewayCluster", "GatewayHealth", "GatewayJobs", "GatewayMessages",
+                "GatewayRequests", "GatewaySQS", "GatewayTraffic", "Counting", "GatewayAPI",
+                "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
+                "Serf", "TLS", "MessageBuffers", "ServiceRouting", "TextForms", "Wire",
+                "WireSecurity", "Findings", logging,
             ],
             plugins: ["EmbedFiles"]
-        ),
+        )
     ],
     "Programs": [
         .executableTarget(

@@ -10,7 +10,7 @@ source scripts/build.bash
 export SOURCE_DATE_EPOCH
 
 program_version() {
-    sed -n 's/.*static let text = "\(.*\)"/\1/p' Sources/Gateway/GatewayAPI/Node.swift
+    sed -n 's/.*static let text = "\(.*\)"/\1/p' Sources/Gateway/Shared/GatewayAPI/Node.swift
 }
 
 # build_programs: pingd and pingctl for release, with Swift's runtime in them; sets bin.

@@ -3,6 +3,7 @@
 import GatewayAPI
 import GatewayCluster
 import GatewayHealth
+import GatewayJobs
 import GatewayMessages
 package import GatewayRequests
 import GatewaySQS

@@ -35,16 +35,21 @@ import Testing
         "Examples": ["Dispatch"],
     ]
 
-    /// The layers of the gateway; each may import the earlier ones.
-    private static let layers = [
-        "GatewayRequests", "GatewayCluster", "GatewayMessages", "GatewaySQS", "GatewayTraffic",
-        "GatewayHealth",
-        "Gateway",
-    ]
+    /// The layers of the gateway, with the layers that each may import.
+    private static let layers: [String: Set<String>] = {
+        let shared: Set = ["GatewayRequests", "GatewayCluster"]
+        let subjects = shared.union(["GatewayMessages", "GatewayJobs", "GatewayTraffic"])
+        return [
+            "GatewayRequests": [], "GatewayCluster": ["GatewayRequests"],
+            "GatewayMessages": shared, "GatewayJobs": shared, "GatewayTraffic": shared,
+            "GatewaySQS": shared.union(["GatewayJobs"]), "GatewayHealth": subjects,
+            "Gateway": subjects.union(["GatewaySQS", "GatewayHealth"]),
+        ]
+    }()
 
     /// The groups and targets that touch the system; a new target of another group is pure.
     private static let impureGroups: Set = ["System", "Library", "Programs"]
-    private static let impureTargets: Set<String> = Set(layers).union([
+    private static let impureTargets: Set<String> = Set(layers.keys).union([
         "TLS", "HTTPServer", "HTTPClient", "WireSecurity", "MemberAddresses",
         "Inspection", "Journal",
     ])
@@ -65,10 +70,12 @@ import Testing
     private static func allows(_ target: String, toImport module: String) -> Bool {
         if basic.contains(module) || exceptions[target]?.contains(module) == true { return true }
         if isPure(target), !isPure(module) { return false }
-        if let layer = layers.firstIndex(of: module) {
-            return target == "pingd" || layers[layer...].contains(target)
+        if layers[module] != nil {
+            return target == "pingd" || layers[target]?.contains(module) == true
         }
-        if module == "Memberlist" { return (layers + ["pingd", "Examples"]).contains(target) }
+        if module == "Memberlist" {
+            return layers[target] != nil || ["pingd", "Examples"].contains(target)
+        }
         // The examples have only what a user of the library has.
         if target == "Examples", groupOfTarget[module] != nil { return false }
         guard let group = groupOfTarget[target], let allowed = groups[group] else { return false }
@@ -86,7 +93,7 @@ import Testing
     @Test(arguments: [
         ("Membership", "Reactor"), ("HTTP1", "Glibc"), ("JSONText", "Wire"), ("Examples", "Wire"),
         ("Memberlist", "HTTPServer"), ("GatewayCluster", "GatewayHealth"), ("pingd", "Foundation"),
-        ("pingctl", "Memberlist"),
+        ("pingctl", "Memberlist"), ("GatewayTraffic", "GatewayMessages"),
     ])
     func `the rules refuse an import against the design`(target: String, module: String) {
         #expect(!Self.allows(target, toImport: module))

@@ -91,10 +91,12 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
     /// The second part of the path: `Gossip` for a file under `Sources/Gossip/Wire`.
     var group: String { path.split(separator: "/").dropFirst().first.map(String.init) ?? "" }
 
-    /// The third part of the path: `Wire` for a file under `Sources/Gossip/Wire`.
+    /// `Wire` for a file under `Sources/Gossip/Wire`; the gateway has its subjects in between.
     var target: String {
         let parts = path.split(separator: "/")
-        return parts.count > 3 ? String(parts[2]) : ""
+        let hasSubject = path.hasPrefix("Sources/Gateway/") && parts[2] != "Gateway"
+        let index = hasSubject ? 3 : 2
+        return parts.count > index + 1 ? String(parts[index]) : ""
     }
 
     /// The modules that a Swift file imports.

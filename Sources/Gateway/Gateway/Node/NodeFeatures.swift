@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Counting
 import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayHealth
+import GatewayJobs
 import GatewayMessages
 import GatewayRequests
 import GatewaySQS
@@ -24,7 +26,6 @@ final class NodeFeatures: Sendable {
     let proxyCounts: ProxyCounts
     let streams: StreamLimit
     let monitor: RequestMonitor
-    private let trafficRoute: TrafficRoute
     private let reloads = ReloadResult()
     let requests: RequestProxy
     let sites: PublicRoute
@@ -36,7 +37,6 @@ final class NodeFeatures: Sendable {
     let traffic: ServiceTraffic
     let forwarder: Forwarder
     private let expected: ExpectedServices
-    private let gateways: SiteSurvey
     let keys: ClusterKeys
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
@@ -45,15 +45,13 @@ final class NodeFeatures: Sendable {
     /// `nil` without a journal, like the outbox.
     let consumers: ConsumerQueue?
     private let outbox: Outbox?
-    private let durables: OutboxReceiver
     private let parts: GatewayParts
     private let server: ServerReference
     private let receipts: DeliveryTracker
     private let idempotency: Idempotency
     private let counts: NamedCounts
-    private let forgetting: ForgetRoute
-    private let own: SelfRoute
     private let diagnosis: DiagnosisRoutes
+    private let all: [any NodeFeature]
 
     init(
         _ settings: GatewaySettings,
@@ -103,7 +101,6 @@ final class NodeFeatures: Sendable {
         )
         forwarder = Forwarder(beside: requests, logger: logger)
         sites = PublicRoute(proxy: requests, monitor: monitor, streams: streams)
-        trafficRoute = TrafficRoute(access: access, monitor: monitor, sites: sites)
         certificates = CertificateDriver(
             access,
             editor: metadata,
@@ -112,40 +109,45 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         expected = ExpectedServices(sites: sites, forwarder: forwarder)
-        gateways = SiteSurvey(sites, access: access)
+        let gateways = SiteSurvey(sites, access: access)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
             received: { feed.messagesReceived }
         )
-        eventsAndQueries = EventsAndQueries(access, feed)
-        queues = JobQueues(access, metadata, journal, tag: parts.jobTag, logger: logger)
+        idempotency = Idempotency(journal)
+        eventsAndQueries = EventsAndQueries(access, feed, keys: idempotency)
+        queues = JobQueues(
+            access,
+            metadata,
+            journal,
+            tag: parts.jobTag,
+            admission: admission,
+            logger: logger
+        )
         let signing = AccessControl(AccessPolicy(forSQSOf: settings), admission.refusedTokens)
         sqs = SQSFront(queues.client, admission: signing)
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
-        durables = OutboxReceiver(feed, node: access.node)
-        idempotency = Idempotency(journal)
+        let features: [any NodeFeature] = [
+            OutboxReceiver(feed, node: access.node), monitor, eventsAndQueries, certificates,
+            localServices, forwarder, expected, gateways, records, keys, queues,
+            TrafficRoute(access: access, monitor: monitor, sites: sites),
+            ForgetRoute(access: access, history: parts.history, outbox: outbox, queues: queues),
+        ]
         counts = NamedCounts(sources: [
             { server.readings }, { feed.readings },
             { [consumers] in consumers?.readings ?? ConsumerQueue.noReadings },
             { [outbox] in outbox?.readings ?? Outbox.noReadings },
-            { [durables] in durables.readings }, { [reloads] in reloads.readings },
+            { [reloads] in reloads.readings },
             { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
             { parts.calls.readings(CallBroker.callMetrics) },
-            { [proxyCounts] in proxyCounts.readings }, { [monitor] in monitor.readings },
-            { [eventsAndQueries] in eventsAndQueries.readings },
-            { [certificates] in certificates.readings },
+            { [proxyCounts] in proxyCounts.readings },
+            { features.reduce(Readings()) { $0 + $1.readings } },
             { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
         ])
-        forgetting = ForgetRoute(
-            access: access,
-            history: parts.history,
-            outbox: outbox,
-            queues: queues
-        )
-        own = SelfRoute(
+        let own = SelfRoute(
             access: access,
             server: server,
             counts: counts,
@@ -171,26 +173,19 @@ final class NodeFeatures: Sendable {
             editor: metadata,
             settings
         )
+        all = features + [own, diagnosis]
     }
 
     func add(to routes: inout Router) {
         let feed = parts.feed
         let hooks = parts.hooks
-        forgetting.add(to: &routes)
-        eventsAndQueries.add(to: &routes, keys: idempotency)
+        for feature in all { feature.add(to: &routes) }
         SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)
             .add(to: &routes)
         BatchRoute(access: access, keys: idempotency, outbox: outbox).add(to: &routes)
         OutboxRoute(outbox: outbox, roster: access.roster).add(to: &routes)
         BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
         proxyRoute.add(to: &routes, hosts: admission)
-        DrainRoute(roster: access.roster, services: localServices).add(to: &routes)
-        InstancesRoute(roster: access.roster, services: localServices).add(to: &routes)
-        expected.add(to: &routes)
-        trafficRoute.add(to: &routes)
-        CertificatesRoute(certificates).add(to: &routes)
-        own.add(to: &routes)
-        diagnosis.add(to: &routes)
         MetricsRoute(
             roster: access.roster,
             access: access,
@@ -204,7 +199,6 @@ final class NodeFeatures: Sendable {
         ).add(to: &routes)
         MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
         ConsumersRoute(consumers: consumers).add(to: &routes)
-        queues.add(to: &routes, admission: admission)
         MetaRoute(editor: metadata).add(to: &routes)
         JoinRoute(access: access).add(to: &routes)
         let finish: @Sendable () async -> Void = { [metadata, localServices, eventsAndQueries] in
@@ -224,7 +218,6 @@ final class NodeFeatures: Sendable {
             finish: finish,
             whenLeft: hooks.whenLeft
         ).add(to: &routes)
-        KeysRoute(keys, access: access).add(to: &routes)
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)
         SamplesRoute(sampler: sampler).add(to: &routes)
@@ -235,33 +228,10 @@ final class NodeFeatures: Sendable {
 
     /// What answers the methods between nodes, by name; other members may read `routes`.
     func methods(reading routes: Router) -> [String: CallMethod] {
-        var methods: [String: CallMethod] = [:]
-        for method in PeerMethod.allCases {
-            methods[method.rawValue] =
-                switch method {
-                case .deliver: method.answered(by: durables.answer)
-                case .deliverNext: method.answered(by: durables.answerNext)
-                case .event: method.answered(by: parts.feed.receiveEvents)
-                case .query: method.answered(by: eventsAndQueries.responder.answer)
-                case .proxy: proxy.map { _ in localServices.takeForUpstream }
-                case .service: { @Sendable [localServices] in localServices.take($0) }
-                case .connect: { @Sendable [forwarder] in forwarder.take($0) }
-                case .read: method.answered(by: NodeReads(routes, admission: admission).answer)
-                case .record: method.answered(by: records.answer)
-                case .view: method.answered(by: diagnosis.exchange.answer)
-                case .findings: method.answered(by: diagnosis.findings.answer)
-                case .traffic: method.answered(by: trafficRoute.answer)
-                case .sites: method.answered(by: gateways.answer)
-                case .test: method.answered(by: diagnosis.trials.answer)
-                case .forget: method.answered(by: forgetting.answer)
-                case .keys: method.answered(by: keys.answer)
-                case .queue: method.answered(by: queues.answerRequest)
-                case .jobSync: method.answered(by: queues.answerSync)
-                case .certificates: method.answered(by: certificates.answer)
-                case .report: method.answered(by: own.answer)
-                }
-        }
-        return methods
+        var methods = PeerMethods()
+        for feature in all { feature.add(to: &methods) }
+        methods.on(.read, NodeReads(routes, admission: admission).answer)
+        return methods.byName
     }
 
     /// Answers what another member of a Serf cluster asks for, on the gossip thread.
@@ -293,11 +263,7 @@ final class NodeFeatures: Sendable {
     /// Sends what has waited for members that are back.
     func membersChanged() {
         outbox?.membersChanged()
-        queues.membersChanged()
-        localServices.membersChanged()
-        certificates.membersChanged()
-        eventsAndQueries.membersChanged()
-        diagnosis.timer.membersChanged()
+        for feature in all { feature.membersChanged() }
     }
 
     func note(isReloaded: Bool) {

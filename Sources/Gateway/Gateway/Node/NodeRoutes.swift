@@ -4,6 +4,7 @@ import Counting
 import GatewayAPI
 import GatewayCluster
 import GatewayHealth
+import GatewayJobs
 import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
@@ -15,7 +16,7 @@ import Memberlist
 import MessageBuffers
 
 /// `GET /self`: this node, its counters and its queues; other members call the method `self`.
-struct SelfRoute: Sendable {
+struct SelfRoute: NodeFeature {
     let access: NodeAccess
     let server: ServerReference
     let counts: NamedCounts
@@ -37,6 +38,8 @@ struct SelfRoute: Sendable {
             }
         }
     }
+
+    func add(to methods: inout PeerMethods) { methods.on(.report, answer) }
 
     /// Answers another member with the same body, but for the client's permissions.
     func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 import Inspection
 import JSONText
@@ -64,7 +65,7 @@ struct InspectionPage {
         return table.rendered(
             members.map { member in
                 // What pingd adds for itself is no tag.
-                let tags = member.tags?.filter { !TagText.isReserved($0.key) }.map {
+                let tags = member.tags?.filter { !ReservedTag.contains($0.key) }.map {
                     "\($0.key)=\($0.value)"
                 }
                 return [

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import GatewayAPI
 
 /// `pingctl members NAME`: one member in full, from GET /members/{name}.
@@ -74,7 +75,7 @@ enum MemberReport {
             return facts
         }
         // What pingd adds for itself is shown as `http`.
-        for tag in tags where !TagText.isReserved(tag.key) {
+        for tag in tags where !ReservedTag.contains(tag.key) {
             facts.append(["tag \(tag.key)", "\(tag.value.plainText)"])
         }
         return facts

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Findings
 import GatewayAPI
 import JSONText
 
@@ -361,7 +362,7 @@ struct MemberColumns {
     /// Tags as `key=value` without pingd's own; metadata of another form in base64.
     static func summary(of member: MemberBody) -> String {
         guard case .object(let fields) = member.meta else { return member.metaBase64 }
-        return fields.filter { !TagText.isReserved($0.key) }.map {
+        return fields.filter { !ReservedTag.contains($0.key) }.map {
             "\($0.key)=\($0.value.plainText)"
         }
         .joined(separator: " ")

@@ -180,11 +180,6 @@ extension CommandContext {
 
 /// A tag on the command line: `KEY=VALUE`.
 enum TagText {
-    /// Whether pingd itself sets the tag, so that lists for people leave it out.
-    static func isReserved(_ key: String) -> Bool {
-        key == "pingd" || key == ServiceTag.name || ReservedTag(rawValue: key) != nil
-    }
-
     /// The key ends at the first equals sign, and is not empty.
     static func parts(_ text: String) -> (key: String, value: String)? {
         let parts = text.parts(separatedBy: "=", atMost: 2)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CLinux
+import Findings
 import FoundationEssentials
 import GatewayCluster
 import GatewayRequests
@@ -285,7 +286,7 @@ enum TagMetadata {
             }
             let key = parts[0]
             let value = parts[1]
-            guard !NodeAdvertisement.reservedKeys.contains(key) else {
+            guard !ReservedTag.contains(key) else {
                 throw SettingError(
                     "the tag \(key.quoted) is pingd's own",
                     nextStep: "choose another"

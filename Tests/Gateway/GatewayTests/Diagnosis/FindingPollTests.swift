@@ -24,7 +24,7 @@ import Testing
     /// Returns the number of calls, and the result.
     private func poll(
         _ tags: [String: FindingTag?],
-        copies: inout [String: FindingPoll.Copy],
+        copies: inout TaggedDocuments<FindingPoll.Copy>,
         at now: Int64 = 0,
         answer: (String) -> FindingPoll.Answer
     ) -> (calls: Int, reports: MemberReports, assessment: Assessment) {
@@ -52,7 +52,9 @@ import Testing
         var poll = FindingPoll([("b", .nothing, true)], asksQuiet: true)
         #expect(poll.firstRound == ["b"])
         for (heard, gaps) in [(UInt32(6), 1), (7, 0), (8, 0)] {
-            var (read, copies) = (try SharedFindings(json: told.json), [String: FindingPoll.Copy]())
+            var (read, copies) = (
+                try SharedFindings(json: told.json), TaggedDocuments<FindingPoll.Copy>()
+            )
             read.compare(with: heard, of: "b")
             poll.take(.findings(read), of: "b")
             #expect(poll.result(copies: &copies, at: 0).unchecked.count == gaps)
@@ -60,7 +62,7 @@ import Testing
     }
 
     @Test func `a healthy cluster needs no call`() {
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let result = poll(tags(Self.names) { _ in SharedFindings() }, copies: &copies) { _ in
             .silent
         }
@@ -72,7 +74,7 @@ import Testing
     func `a fault that a hundred members see takes three calls, and is one finding`(
         code: FindingCode
     ) {
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let shared = { told(code, by: $0, about: "shop") }
         let result = poll(tags(Self.names, shared), copies: &copies) { .findings(shared($0)) }
         #expect(result.calls == 3 && result.assessment.unchecked == [])
@@ -80,7 +82,7 @@ import Testing
     }
 
     @Test func `members whose tags are outdated do not speak for others`() {
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let shared = { told(.reloadFailed, by: $0) }
         let result = poll(tags(Self.names, shared), copies: &copies) {
             .findings($0 == "n150" ? shared($0) : SharedFindings())
@@ -89,7 +91,7 @@ import Testing
     }
 
     @Test func `a thousand different faults take a bounded number of calls, errors first`() {
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let names = (1_000..<2_000).map { "n\($0)" }
         let shared = { told($0 == "n1999" ? .journalFailing : .consumerStuck, by: $0, about: $0) }
         let result = poll(tags(names, shared), copies: &copies) { .findings(shared($0)) }
@@ -99,7 +101,7 @@ import Testing
     }
 
     @Test func `a silent member keeps its last findings with their age, and is never well`() {
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let full = tags(["a"]) { told(.journalFailing, by: $0) }
         _ = poll(full, copies: &copies, at: 1_000) { .findings(told(.journalFailing, by: $0)) }
         let old = poll(full, copies: &copies, at: 9_000) { _ in .silent }
@@ -140,7 +142,7 @@ import Testing
             #"{"findings":[\#(Array(repeating: finding, count: 50).joined(separator: ","))]}"#
         let shared = try SharedFindings(json: Array(json.utf8))
         #expect(shared.findings.count == 32 && shared.findings[0].since == nil)
-        var copies: [String: FindingPoll.Copy] = [:]
+        var copies = TaggedDocuments<FindingPoll.Copy>()
         let shown = poll(["a": nil], copies: &copies) { _ in .findings(shared) }.assessment
         #expect(shown.verdict == .wrong && shown.findings.map(\.summary.count) == [1_024])
     }

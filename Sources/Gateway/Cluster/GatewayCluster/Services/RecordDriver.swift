@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayRequests
+package import Memberlist
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Makes and answers the calls of `RecordExchange`, and puts its records into the roster's store.
+package final class RecordDriver: NodeFeature {
+    private struct State: Sendable {
+        var exchange: RecordExchange
+        var calls: [UInt64: CheckedContinuation<[UInt8], Never>] = [:]
+        var lastCall: UInt64 = 0
+    }
+
+    let access: NodeAccess
+    private let state: Mutex<State>
+    private let alarm = Alarm()
+
+    package init(access: NodeAccess) {
+        self.access = access
+        state = Mutex(State(exchange: RecordExchange(name: access.roster.localName)))
+        if access.node.hasLanes { access.roster.records.enableFetching() }
+    }
+
+    func publish(_ record: ServiceRecord) { state.withLock { $0.exchange.publish(record) } }
+
+    /// Fetches the records that changed tags name.
+    func follow(_ changes: [MemberServicesChange], in catalog: ServiceCatalog) {
+        guard access.node.hasLanes else { return }
+        let local: String = access.roster.localName
+        let ring: [String] = (catalog.behind.isEmpty ? [] : catalog.members)
+            .filter { $0.hasLanes && $0.member.state == .alive }.map(\.member.name)
+        run { state, _ in
+            if !ring.isEmpty { state.exchange.setRing(ring) }
+            for (before, after) in changes {
+                guard let member = (after ?? before)?.member, member.name != local else { continue }
+                let stamp: RecordStamp? = after?.hasLanes == true ? after?.known.stamp : nil
+                state.exchange.hear(stamp?.version, of: member.name, isPresent: member.isPresent)
+            }
+        }
+    }
+
+    package func add(to methods: inout PeerMethods) {
+        methods.on(.record, answer)
+    }
+
+    /// Serves the method `pingd.record`.
+    package func answer(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let request = RecordRequest(body) else { throw .failed("The request is malformed.") }
+        return await withCheckedContinuation { continuation in
+            run { state, now in
+                state.lastCall += 1
+                state.calls[state.lastCall] = continuation
+                state.exchange.take(request, call: state.lastCall, at: now)
+            }
+        }
+    }
+
+    private func run(_ change: (inout State, Instant) -> Void) {
+        let deadline: Instant? = state.withLock { state in
+            let now: Instant = MonotonicClock.now
+            change(&state, now)
+            for output in state.exchange.advance(to: now) {
+                switch output {
+                case .fetch(let fetch): Task { await self.call(fetch) }
+                case .reply(let reply, let call):
+                    state.calls.removeValue(forKey: call)?.resume(returning: reply.bytes)
+                case .changed(let member, let held):
+                    access.roster.records.hold(held, of: member)
+                }
+            }
+            return state.exchange.nextDeadline
+        }
+        if let deadline { alarm.set(to: deadline) { [weak self] in self?.run { _, _ in } } }
+    }
+
+    private func call(_ fetch: RecordExchange.Fetch) async {
+        var reply: RecordReply = .failed
+        do throws(CallError) {
+            let bytes: [UInt8] = try await access.call(
+                .record,
+                of: fetch.source,
+                body: fetch.request.bytes,
+                within: RecordExchange.callTimeout
+            )
+            reply = RecordReply(bytes)
+        } catch {
+            switch error {
+            case .stopped: return
+            case .tooLarge: reply = .malformed
+            case .unknownMethod: reply = .unsupported
+            default: break
+            }
+        }
+        run { $0.exchange.receive(reply, to: fetch, at: $1) }
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+package import GatewayRequests
+import Memberlist
+import Reactor
+package import ServiceRouting
+import Synchronization
+
+/// Tells the cluster this node's instances, for `LocalServices`.
+package final class ServiceAnnouncer: Sendable {
+    /// How long a completion waits for the gossip.
+    package static let timeout: Duration = .seconds(1)
+    /// The least time between two versions; the changes within it become one version.
+    private static let interval: Duration = .milliseconds(50)
+
+    private typealias Completion = @Sendable () -> Void
+
+    private struct State: Sendable {
+        var published = ServiceRecord([], version: RecordVersion(chance: .random(in: 0 ... .max)))
+        var notBefore: Instant = .origin
+        /// The instances that wait for `notBefore`, and their completions.
+        var deferred: [ServiceOffer]?
+        var completions: [Completion] = []
+    }
+
+    private let editor: MetadataEditor
+    private let records: RecordDriver
+    private let state = Mutex(State())
+    private let alarm = Alarm()
+
+    package init(editor: MetadataEditor, records: RecordDriver) {
+        self.editor = editor
+        self.records = records
+    }
+
+    /// Replaces all instances in one step; calls must not overlap.
+    ///
+    /// This node's catalogue has them at once. `completion` runs when gossip has passed them on, or
+    /// after `timeout`. A refusal names a limit, changes nothing, and does not depend on health.
+    package func announce(
+        _ offers: [ServiceOffer],
+        then completion: @escaping @Sendable () -> Void = {}
+    ) throws(Problem) {
+        let hasLanes: Bool = editor.present.hasLanes
+        if let excess = ServiceSummary(of: offers)?.excess(hasLanes: hasLanes) {
+            throw .notAnnounced(excess.reason, limit: excess.limit)
+        }
+        try state.withLock { state throws(Problem) in
+            // A change of the room that the tag needs may be refused, so it cannot be deferred.
+            let keepsRoom: Bool = hasLanes && !offers.isEmpty && !state.published.offers.isEmpty
+            guard keepsRoom, MonotonicClock.now < state.notBefore else {
+                return try publish(offers, &state, then: state.completions + [completion])
+            }
+            state.deferred = offers
+            state.completions.append(completion)
+            alarm.set(to: state.notBefore) { [self] in publishDeferred() }
+        }
+        let roster: Roster = records.access.roster
+        roster.records.setOwn(offers, of: roster.localName)
+    }
+
+    /// Tells which services have stopped here and are expected back, in seconds since 1970.
+    package func announce(stops: [ServiceName: Int64]) {
+        let value: String? = MemberTags.value(ofStops: stops.map { ($0.text, $1) })
+        try? editor.change(timeout: Self.timeout, untilLeft: true) { present in
+            var next = present
+            next[.stoppedServices] = value
+            return next
+        } completion: { _, _ in
+        }
+    }
+
+    private func publishDeferred() {
+        state.withLock { state in
+            guard let offers = state.deferred else { return }
+            do throws(Problem) {
+                try publish(offers, &state, then: state.completions)
+            } catch {
+                Self.complete(exchange(&state.completions, with: []))
+            }
+        }
+    }
+
+    private func publish(
+        _ offers: [ServiceOffer],
+        _ state: inout State,
+        then completions: [Completion]
+    ) throws(Problem) {
+        let former: ServiceRecord = state.published
+        let record: ServiceRecord =
+            offers == former.offers ? former : ServiceRecord(offers, version: former.version.next)
+        let summary: ServiceSummary? = ServiceSummary(of: offers, version: record.version)
+        guard summary != nil || editor.present.services != nil || state.deferred != nil else {
+            return Self.complete(completions)
+        }
+        do throws(Problem) {
+            try editor.change(
+                timeout: Self.timeout,
+                { present throws(Problem) in
+                    let next: OwnMetadata = try present.replacingServices(with: summary)
+                    records.publish(record)
+                    return next
+                },
+                completion: { _, _ in Self.complete(completions) }
+            )
+        } catch {
+            guard records.access.node.readiness.isLeaving else { throw error }
+            Self.complete(completions)
+        }
+        state = State(published: record, notBefore: MonotonicClock.now + Self.interval)
+    }
+
+    /// Uses a task, because a completion may take the lock under which `announce` is called.
+    private static func complete(_ completions: [Completion]) {
+        Task { for completion in completions { completion() } }
+    }
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import GatewayCluster
+package import GatewayJobs
+package import GatewayMessages
+package import GatewayRequests
+package import GatewayTraffic
+package import HTTPServer
+package import Journal
+import Reactor
+
+/// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
+package struct DiagnosisRoutes: NodeFeature {
+    package let exchange: ViewExchange
+    package let trials: TrialExchange
+    package let findings: OwnFindings
+    package let timer: ExaminationTimer
+    private let others: FindingCollector
+    private let foreign: ForeignViews
+    private let examination: SelfExamination
+
+    package init(
+        _ access: NodeAccess,
+        _ history: MemberHistory,
+        _ feed: Feed,
+        _ journal: JournalStore?,
+        _ outbox: Outbox?,
+        consumers: ConsumerQueue?,
+        queues: JobQueues,
+        counts: NamedCounts,
+        monitor: RequestMonitor,
+        traffic: ServiceTraffic,
+        services: LocalServices,
+        expected: ExpectedServices,
+        gateways: SiteSurvey,
+        certificates: CertificateDriver,
+        tokens: RefusedTokens,
+        editor: MetadataEditor,
+        _ settings: GatewaySettings
+    ) {
+        foreign = ForeignViews(access, settings.envelope)
+        examination = SelfExamination(
+            access: access,
+            history: history,
+            feed: feed,
+            journal: journal,
+            outbox: outbox,
+            consumers: consumers,
+            queues: queues,
+            counts: counts,
+            recent: RecentCounts(start: MonotonicClock.now),
+            monitor: monitor,
+            traffic: traffic,
+            services: services,
+            expected: expected,
+            gateways: gateways,
+            certificates: certificates,
+            tokens: tokens
+        )
+        findings = OwnFindings(examination, editor: editor)
+        timer = ExaminationTimer(findings, interval: settings.examinationInterval)
+        others = FindingCollector(access, interval: settings.examinationInterval)
+        trials = TrialExchange(access: access)
+        exchange = ViewExchange(access: access, examination: examination, version: settings.version)
+    }
+
+    package func add(to methods: inout PeerMethods) {
+        methods.on(.view, exchange.answer)
+        methods.on(.findings, findings.answer)
+        methods.on(.test, trials.answer)
+    }
+
+    package func membersChanged() { timer.membersChanged() }
+
+    package func add(to routes: inout Router) {
+        let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
+        StatusRoute(own: findings, others: others, witnesses: witnesses, version: exchange.version)
+            .add(to: &routes)
+        let doctor = Doctor(
+            examination: examination,
+            views: exchange,
+            trials: trials,
+            foreign: foreign,
+            others: others
+        )
+        DoctorRoute(doctor).add(to: &routes)
+    }
+
+    /// Begins to sample the counters whose growth is a finding, and the regular examinations.
+    package func start() {
+        examination.recent.follow(examination.access, examination.counts)
+        timer.start()
+    }
+}

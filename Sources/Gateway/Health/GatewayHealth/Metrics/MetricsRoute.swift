@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+package import GatewayCluster
+package import GatewayJobs
+package import GatewayRequests
+package import GatewayTraffic
+import HTTP1
+package import HTTPServer
+import Memberlist
+import PrometheusText
+import Synchronization
+import TLS
+
+/// `GET /metrics`: every count, for Prometheus.
+///
+/// The route asks the node and all HTTP threads for their present counts. If one of them does not
+/// answer, only its counts are missing: an operator needs the others most at such a time.
+package struct MetricsRoute: Sendable {
+    /// Well below the 10 s that Prometheus gives a scrape.
+    private static let timeout: Duration = .seconds(2)
+
+    let roster: Roster
+    /// `nil` for an observer, which has no node to ask.
+    let access: NodeAccess?
+    let server: ServerReference
+    let counts: NamedCounts
+    let version: String
+    let monitor: RequestMonitor
+    /// `nil` for an observer.
+    let queues: QueueWatch?
+    let expected: ExpectedServices?
+    let findings: OwnFindings?
+    private let omitted = OmittedQueues()
+
+    package init(
+        roster: Roster,
+        access: NodeAccess?,
+        server: ServerReference,
+        counts: NamedCounts,
+        version: String,
+        monitor: RequestMonitor = RequestMonitor(),
+        queues: QueueWatch? = nil,
+        expected: ExpectedServices? = nil,
+        findings: OwnFindings? = nil
+    ) {
+        self.roster = roster
+        self.access = access
+        self.server = server
+        self.counts = counts
+        self.version = version
+        self.monitor = monitor
+        self.queues = queues
+        self.expected = expected
+        self.findings = findings
+    }
+
+    package func add(to router: inout Router) {
+        router.on(.get, "/metrics", for: .read, handle: metrics)
+    }
+
+    private func metrics(_: Request) -> Handling {
+        let scrape = Scrape()
+        return .callback(Deadline(Self.timeout) { response(scrape.now) }) { responder in
+            if access == nil { _ = scrape.add(nil as NodeReport?) }
+            access?.report { report in
+                if scrape.add(report) { responder.complete { response(scrape.now) } }
+            }
+            Task {
+                let own = await queues?.ownQueues()
+                if scrape.add(queues: own) { responder.complete { response(scrape.now) } }
+            }
+            server.measure { measurements in
+                if scrape.add(measurements) { responder.complete { response(scrape.now) } }
+            }
+        }
+    }
+
+    private func response(_ found: Scrape.Found) -> Response {
+        var writer = ExpositionWriter(capacity: 48 * 1_024)
+        writeNode(found.report, to: &writer)
+        let members = memberCounts
+        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
+        for (state, count) in members { writer.sample(count, LabelText([("state", state)])) }
+        roster.servicesSoFar.write(to: &writer)
+        monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
+        writer.write(expected?.all ?? [])
+        findings?.write(to: &writer)
+        if queues != nil {
+            let metrics = QueueMetrics(of: roster.localName, found.queues)
+            metrics.write(to: &writer)
+            omitted.count.add(UInt64(metrics.omitted), ordering: .relaxed)
+        }
+        var readings = counts.now(with: found.report)
+        // Alerts need `memberlist_node_instances` of an observer too, which has no node.
+        for (state, count) in access == nil ? members : [] {
+            readings.gauges[CountName.members(state).text] = count
+        }
+        writer.write(readings)
+        writeRequests(found.measurements, to: &writer)
+        ProcessFigures.now.write(to: &writer)
+        let help = "Job queues whose series a scrape left out, because there were too many."
+        writer.write(
+            .counter("pingd_metrics_refused_series", help),
+            omitted.count.load(ordering: .relaxed)
+        )
+        return Response(
+            fields: [
+                "Content-Type": ExpositionWriter.contentType, "Cache-Control": "no-store",
+            ],
+            body: writer.bytes
+        )
+    }
+
+    private func writeNode(_ report: NodeReport?, to writer: inout ExpositionWriter) {
+        writer.begin(.gauge("pingd_build_info", "Always 1; the label says which version runs."))
+        writer.sample(1.0, LabelText([("version", version)]))
+        writer.write(.gauge("pingd_node_ready", "1 if GET /readyz returns 200."), roster.isReady)
+        guard access != nil else { return }
+        let answered =
+            "1 if the node's thread answered this scrape; if 0, its series are missing."
+        writer.write(.gauge("pingd_node_responding", answered), report != nil)
+        let readiness = roster.readiness
+        writer.write(
+            .gauge(
+                "pingd_node_joined",
+                "1 if the node has reached another member since its start."
+            ),
+            readiness.hasJoined
+        )
+        writer.write(
+            .gauge("pingd_node_leaving", "1 if the node is leaving the cluster, or has left."),
+            readiness.isLeaving
+        )
+        let incarnation =
+            "This node's incarnation: it grows each time that the node refutes a suspicion."
+        writer.write(
+            .gauge("pingd_node_incarnation", incarnation),
+            report.map { UInt64($0.incarnation) }
+        )
+    }
+
+    /// Counts the members that `GET /members` lists.
+    ///
+    /// `memberlist_node_instances` forgets a dead member after half a minute, before an alert can
+    /// fire.
+    private var memberCounts: [(state: String, count: UInt64)] {
+        let known = roster.soFar
+        // An observer that gets no answer knows no number; zero would mean an empty cluster.
+        let states: [Member.State] = access != nil || known.isComplete ? Member.State.allCases : []
+        return states.map { state in
+            (state.rawValue, UInt64(known.snapshot.members.count { $0.state == state }))
+        }
+    }
+
+    private func writeRequests(
+        _ measurements: ServerMeasurements?,
+        to writer: inout ExpositionWriter
+    ) {
+        let answered = "HTTP responses, by route, method and status."
+        writer.begin(.counter("pingd_http_requests", answered))
+        let requests = measurements?.requests.sorted { a, b in
+            (a.key.route, a.key.method, a.key.status) < (b.key.route, b.key.method, b.key.status)
+        }
+        for (kind, count) in requests ?? [] {
+            let status = kind.status == 0 ? "other" : "\(kind.status)"
+            let labels = [("route", kind.route), ("method", kind.method), ("code", status)]
+            writer.sample(count, LabelText(labels))
+        }
+        let durations = MetricDescription(
+            "pingd_http_request_duration_seconds",
+            .histogram,
+            "Time from the complete request to its response, by route; includes long polls' waits."
+        )
+        writer.begin(durations)
+        for (route, latencies) in measurements?.latencies.sorted(by: { $0.key < $1.key }) ?? [] {
+            let histogram = HistogramCounts(
+                BucketBounds(ServerMeasurements.bounds),
+                buckets: latencies.buckets,
+                sum: latencies.seconds
+            )
+            if let histogram { writer.sample(histogram, LabelText([("route", route)])) }
+        }
+        let waiting =
+            "Requests in progress, including this scrape and long polls."
+        writer.write(
+            .gauge("pingd_http_requests_in_flight", waiting),
+            measurements.map { Double($0.inFlight) }
+        )
+        writer.write(
+            .counter("pingd_http_received_bytes", "Bytes received from HTTP clients."),
+            measurements?.bytesReceived
+        )
+        writer.write(
+            .counter("pingd_http_sent_bytes", "Bytes sent to HTTP clients."),
+            measurements?.bytesSent
+        )
+    }
+}
+
+extension MetricDescription {
+    /// Describes a counter; `_total` is added to its name.
+    static func counter(_ name: String, _ help: String) -> MetricDescription {
+        MetricDescription("\(name)_total", .counter, help)
+    }
+
+    static func gauge(_ name: String, _ help: String) -> MetricDescription {
+        MetricDescription(name, .gauge, help)
+    }
+}
+
+/// Families of one series; without a value only the description is written.
+extension ExpositionWriter {
+    mutating func write(_ description: MetricDescription, _ value: UInt64?) {
+        begin(description)
+        if let value { sample(value) }
+    }
+
+    mutating func write(_ description: MetricDescription, _ value: Double?) {
+        begin(description)
+        if let value { sample(value) }
+    }
+
+    mutating func write(_ description: MetricDescription, _ isTrue: Bool) {
+        write(description, isTrue ? 1.0 : 0.0)
+    }
+}
+
+private final class OmittedQueues: Sendable {
+    let count = Atomic<UInt64>(0)
+}
+
+/// Collects what one scrape waits for: the node's report, its queues and the HTTP threads' counts.
+private final class Scrape: Sendable {
+    struct Found: Sendable {
+        /// `nil` until the node has answered, and when it has stopped.
+        var report: NodeReport?
+        var measurements: ServerMeasurements?
+        var queues: QueueReport?
+        fileprivate var missing = 3
+    }
+
+    private let found = Mutex(Found())
+
+    var now: Found { found.withLock { $0 } }
+
+    /// - Returns: whether nothing is missing any more.
+    func add(_ report: NodeReport?) -> Bool { add { $0.report = report } }
+
+    func add(_ measurements: ServerMeasurements) -> Bool { add { $0.measurements = measurements } }
+
+    func add(queues: QueueReport?) -> Bool { add { $0.queues = queues } }
+
+    private func add(_ change: (inout Found) -> Void) -> Bool {
+        found.withLock { found in
+            change(&found)
+            found.missing -= 1
+            return found.missing == 0
+        }
+    }
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+import GatewayAPI
+import GatewayCluster
+import Memberlist
+import Reactor
+import Synchronization
+
+/// Makes the calls of a `FindingPoll`, when a client asks for the status.
+final class FindingCollector: Sendable {
+    /// What a member without the method `pingd.findings` understands, until it restarts.
+    private struct Release: Sendable {
+        let incarnation: UInt32
+        let since: Int64
+        let hasView: Bool
+
+        func holds(for member: Member) -> Bool {
+            member.incarnation == incarnation && member.sinceUnixMilliseconds == since
+        }
+    }
+
+    private struct State: Sendable {
+        var copies = TaggedDocuments<FindingPoll.Copy>()
+        var releases: [String: Release] = [:]
+    }
+
+    /// How long each of the two rounds may take.
+    private static let timeout: Duration = .seconds(2)
+    /// Up to this many nodes, all are asked: gossip now and then misses a member of a small
+    /// cluster, which then has an old tag for half a minute.
+    private static let smallCluster: Int = 16
+
+    private let access: NodeAccess
+    private let interval: Duration
+    private let polls = SharedTask<MemberReports>(for: .milliseconds(500))
+    private let state = Mutex(State())
+
+    /// `interval` is the time between two examinations of a quiet node.
+    init(_ access: NodeAccess, interval: Duration) {
+        self.access = access
+        self.interval = interval
+    }
+
+    func collect() async -> MemberReports {
+        await polls.value { [self] in await poll(access.roster.soFar.snapshot) }
+    }
+
+    /// What members remember of those that have stopped, for the doctor, whose views lack that.
+    func collectAbsences() async -> MemberReports {
+        await poll(access.roster.soFar.snapshot, asksUntagged: false).absences
+    }
+
+    private func poll(_ roster: MemberSnapshot, asksUntagged: Bool = true) async -> MemberReports {
+        let others = roster.members.filter { $0.state == .alive && !roster.isLocal($0) }
+            .map {
+                (name: $0.name, tag: FindingTag(inMetadata: $0.metadata), hasLanes: $0.hasLanes)
+            }
+        var poll = FindingPoll(
+            others.filter { asksUntagged || $0.tag != nil },
+            asksQuiet: others.count(where: \.hasLanes) < Self.smallCluster
+        )
+        let releases = state.withLock { state in
+            state.releases = state.releases.filter { name, release in
+                roster.member(named: name).map(release.holds) == true
+            }
+            return state.releases
+        }
+        for (name, release) in releases where !release.hasView { poll.take(.unable, of: name) }
+        let first = poll.firstRound
+        await ask(first, in: roster, for: &poll)
+        await ask(poll.secondRound(after: first.count), in: roster, for: &poll)
+        var reports: MemberReports = state.withLock {
+            poll.result(copies: &$0.copies, at: WallClock.microseconds / 1_000)
+        }
+        if poll.quiet > 0 { reports.age = interval }
+        return reports
+    }
+
+    private func ask(_ names: [String], in roster: MemberSnapshot, for poll: inout FindingPoll)
+        async
+    {
+        guard !names.isEmpty else { return }
+        let digest = ClusterView.digest(of: roster)
+        await FanOut.ask(names.compactMap(roster.member(named:))) { member in
+            await self.answer(of: member, digest)
+        } take: { member, answer in
+            poll.take(answer, of: member.name)
+        }
+    }
+
+    private func answer(of member: Member, _ digest: String) async -> FindingPoll.Answer {
+        let end = MonotonicClock.now + Self.timeout
+        if state.withLock({ $0.releases[member.name] }) == nil {
+            do throws(CallError) {
+                let json = try await access.call(.findings, of: member.name, within: Self.timeout)
+                guard var shared = try? SharedFindings(json: json) else { return .silent }
+                let heard: Member =
+                    access.roster.soFar.snapshot.member(named: member.name) ?? member
+                shared.compare(with: heard.incarnation, of: member.name)
+                return .findings(shared)
+            } catch {
+                guard case .unknownMethod = error else { return Self.answer(to: error) }
+            }
+        }
+        do throws(CallError) {
+            let rest = max(.milliseconds(1), end - MonotonicClock.now)
+            let body = Array(digest.utf8)
+            let json = try await access.call(.view, of: member.name, body: body, within: rest)
+            remember(member, hasView: true)
+            guard let view = try? ClusterView(json: json) else { return .silent }
+            return .older(SharedFindings(view, of: member.name))
+        } catch {
+            if case .unknownMethod = error { remember(member, hasView: false) }
+            return Self.answer(to: error)
+        }
+    }
+
+    private func remember(_ member: Member, hasView: Bool) {
+        let release = Release(
+            incarnation: member.incarnation,
+            since: member.sinceUnixMilliseconds,
+            hasView: hasView
+        )
+        state.withLock { $0.releases[member.name] = release }
+    }
+
+    private static func answer(to error: CallError) -> FindingPoll.Answer {
+        switch error {
+        case .unknownMethod, .notCapable, .unknownMember, .memberNotAlive: .unable
+        default: .silent
+        }
+    }
+}
+
+extension SharedFindings {
+    /// Takes the findings of an earlier release, whose advice assumes a reader at its own host.
+    fileprivate init(_ view: ClusterView, of member: String) {
+        self.init()
+        findings = view.findings.filter { !$0.isNote }.map { finding in
+            var finding = finding
+            finding.member = member
+            finding.advice = "On \(member): \(finding.advice)"
+            return finding
+        }
+    }
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import GatewayTraffic
+package import Memberlist
+import PrometheusText
+import Reactor
+import Synchronization
+
+/// Keeps what this node has found last: for its tag, for other members, and for its metrics.
+package final class OwnFindings: Sendable {
+    private struct State: Sendable {
+        var findings: [FindingBody] = []
+        var shared = SharedFindings()
+        /// When this node first found each of the present problems.
+        var starts: [FindingCause: String] = [:]
+        var tagChange: Instant?
+        var isWithholding: Bool = false
+    }
+
+    /// A tag that does not get worse stays this long for each member.
+    ///
+    /// So findings that come and go at all members cannot crowd out the gossip about failures.
+    private static let tagTime: Duration = .milliseconds(300)
+
+    let examination: SelfExamination
+    private let editor: MetadataEditor
+    /// Whether the latest examination that other members have asked for has succeeded.
+    private let calls = SharedTask<Bool>(for: .milliseconds(500))
+    private let state = Mutex(State())
+
+    init(_ examination: SelfExamination, editor: MetadataEditor) {
+        self.examination = examination
+        self.editor = editor
+    }
+
+    /// Whether the last examination has left something to watch.
+    var isTroubled: Bool {
+        state.withLock { !$0.shared.unchecked.isEmpty || $0.findings.contains { !$0.isNote } }
+            || editor.present.findings ?? .nothing != .nothing
+    }
+
+    /// Whether the last examination has found only the load of a large cluster that forms.
+    var isLoadedByJoins: Bool { state.withLock(\.isWithholding) }
+
+    var hasInstances: Bool { editor.present.services != nil }
+
+    /// Examines the node, and tells the cluster if the causes of its findings have changed.
+    func examine() async throws(Problem) -> SelfExamination.Result {
+        let found = try await examination.examine()
+        let now = WallClock.microseconds / 1_000
+        let assessment = found.assessment
+        let findings = assessment.findings
+        let alive = findings.isEmpty ? [] : found.roster.members.filter { $0.state == .alive }
+        let names = Set(alive.map(\.name))
+        state.withLock { state in
+            let time = Timestamp.rfc3339(unixMilliseconds: now)
+            let starts = findings.map { ($0.cause, state.starts[$0.cause] ?? time) }
+            state.starts = Dictionary(starts) { first, _ in first }
+            state.findings = Self.dated(findings, by: state.starts)
+            state.shared = SharedFindings(
+                state.findings,
+                recovering: assessment.recovering,
+                of: found.node,
+                alive: names,
+                at: now
+            )
+            state.shared.incarnation = found.report.incarnation
+            let tag = FindingTag(state.shared, toldBy: found.report.name)
+            let withholds: Bool = Self.withholds(state.shared, after: found, at: now)
+            state.isWithholding = withholds && found.node.knowsMembers
+            if !withholds {
+                announce(tag, among: found.roster.members.count, &state)
+            }
+            announceSites()
+        }
+        return found
+    }
+
+    /// Gives the findings without a known beginning the time at which this node first had them.
+    func dated(_ findings: [FindingBody]) -> [FindingBody] {
+        Self.dated(findings, by: state.withLock(\.starts))
+    }
+
+    private static func dated(_ findings: [FindingBody], by starts: [FindingCause: String])
+        -> [FindingBody]
+    {
+        findings.map { finding in
+            var finding = finding
+            if finding.since == nil, !finding.isNote { finding.since = starts[finding.cause] }
+            return finding
+        }
+    }
+
+    /// Whether the findings must wait for the join, or those about load for the cluster to form.
+    ///
+    /// When hundreds of nodes start at once, each has such findings for some seconds. Telling that,
+    /// and then their end, would triple the gossip that all are waiting for.
+    private static func withholds(
+        _ shared: SharedFindings,
+        after found: SelfExamination.Result,
+        at now: Int64
+    )
+        -> Bool
+    {
+        guard found.node.knowsMembers else { return true }
+        guard !shared.findings.isEmpty, shared.findings.allSatisfy(\.mayComeFromLoad) else {
+            return false
+        }
+        let others = found.roster.members.filter {
+            $0.state == .alive && $0.name != found.report.name
+        }
+        return isForming(arrivals: others.map(\.sinceUnixMilliseconds), at: now)
+    }
+
+    /// Whether more than 32 members have come in the last minute, by their times in milliseconds.
+    ///
+    /// Those of the first second do not count: they were there when this node joined.
+    static func isForming(arrivals: [Int64], at now: Int64) -> Bool {
+        guard let join = arrivals.min() else { return false }
+        return arrivals.count { $0 > max(join + 1_000, now - 60_000) } > 32
+    }
+
+    /// A node that has started without the tag gets none; the others ask it each time.
+    private func announce(_ tag: FindingTag, among members: Int, _ state: inout State) {
+        let now = MonotonicClock.now
+        guard let present = editor.present.findings, present != tag else { return }
+        let isDue = state.tagChange.map { now - $0 >= Self.tagTime * members } ?? true
+        guard isDue || tag.rank > present.rank else { return }
+        state.tagChange = now
+        changeMetadata { $0[.findings] = tag.value }
+    }
+
+    /// Lets the other gateways examine themselves against this one.
+    private func announceSites() {
+        let tag: String? = examination.gateways.ownTag
+        guard editor.present[.sites] != tag else { return }
+        changeMetadata { $0[.sites] = tag }
+    }
+
+    private func changeMetadata(_ change: (inout OwnMetadata) -> Void) {
+        // Only a node that is leaving refuses this.
+        try? editor.change(timeout: .seconds(1)) { present in
+            var next = present
+            change(&next)
+            return next
+        } completion: { _, _ in
+        }
+    }
+
+    /// Answers the method `pingd.findings`.
+    package func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
+        let isExamined = await calls.value { [self] in (try? await examine()) != nil }
+        guard isExamined else { throw .failed("The node could not examine itself.") }
+        return state.withLock(\.shared).json
+    }
+
+    func write(to writer: inout ExpositionWriter) {
+        let help = "Errors and warnings of this node's latest examination, as in status --local."
+        writer.begin(.gauge("pingd_findings", help))
+        let problems = state.withLock(\.findings).filter { !$0.isNote }
+        let kinds = Dictionary(grouping: problems) { [$0.code, $0.severity] }
+        for (kind, alike) in kinds.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            writer.sample(
+                UInt64(alike.count),
+                LabelText([("code", kind[0]), ("severity", kind[1])])
+            )
+        }
+    }
+}
+
+extension FindingTag {
+    init(_ shared: SharedFindings, toldBy member: String) {
+        let level: Level? =
+            if shared.findings.contains(where: \.isError) {
+                .error
+            } else if !shared.findings.isEmpty {
+                .warning
+            } else {
+                shared.unchecked.isEmpty ? nil : .unknown
+            }
+        self = level.map { .found($0, digest: shared.digest(toldBy: member)) } ?? .nothing
+    }
+}

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+package import GatewayCluster
+package import GatewayRequests
+import HTTP1
+package import HTTPServer
+import JobQueue
+package import Journal
+package import Logging
+import Memberlist
+import Synchronization
+
+/// A node's part in the cluster's job queues (docs/api/queues.md), from its start to its stop.
+package final class JobQueues: NodeFeature {
+    /// What the steps of a leave take at most, beside the time for handing over.
+    package static let retireTimeout: Duration =
+        flushTimeout + OwnJobTag.timeout * 2 + journalTimeout * 3
+
+    private static let journalTimeout: Duration = .milliseconds(500)
+    private static let flushTimeout: Duration = .seconds(2)
+    private static let copyTimeout: Duration = .seconds(1)
+    private static let pollInterval: Duration = .milliseconds(20)
+
+    package let watch: QueueWatch
+    package let client: QueueClient
+    /// `nil` if the node stores no jobs, like `driver`.
+    private let tag: OwnJobTag?
+    private let reporter: HolderReporter?
+    private let admission: AccessControl
+    private let isRetiring = Atomic(false)
+    private var driver: JobDriver? { client.driver }
+
+    /// - `tag`: what the node has announced at its start; `nil` if it stores no jobs.
+    package init(
+        _ access: NodeAccess,
+        _ editor: MetadataEditor,
+        _ journal: JournalStore?,
+        tag first: JobTag?,
+        admission: AccessControl,
+        logger: Logger
+    ) {
+        self.admission = admission
+        let directory = HolderDirectory(access.roster, ownRun: journal == nil ? nil : first?.run)
+        var driver: JobDriver?
+        if let journal, let first {
+            let tag = OwnJobTag(first, editor: editor)
+            let reporter = HolderReporter(tag, directory, logger: logger)
+            driver = JobDriver(access, directory, journal, run: first.run, tell: reporter.tell)
+            self.tag = tag
+            self.reporter = reporter
+        } else {
+            tag = nil
+            reporter = nil
+        }
+        client = QueueClient(access, directory, driver)
+        watch = QueueWatch(client)
+    }
+
+    /// Sets the function that runs when this node's disk is sick, full or damaged.
+    package func whenDiskIsTroubled(_ hook: @escaping @Sendable () -> Void) {
+        reporter?.whenTroubled.withLock { $0 = hook }
+    }
+
+    /// Why this node has given up its queues, like `hangs`; `nil` if it has not.
+    package var diskTrouble: String? { reporter?.trouble }
+    /// The damaged jobs that this node has found within the last hour.
+    package var damagedJobs: Int { reporter?.recentDamage ?? 0 }
+
+    package func add(to router: inout Router) {
+        JobsRoute(client: client).add(to: &router)
+        LeaseRoute(client: client, admission: admission).add(to: &router)
+        QueuesRoute(client: client).add(to: &router)
+        JobViewRoute(client: client, admission: admission).add(to: &router)
+        SteeringRoute(client: client, admission: admission).add(to: &router)
+        SettingsRoute(client: client).add(to: &router)
+        router.on(.post, "/jobs/drain", for: .operate, handle: drain)
+        router.on(.post, "/jobs/resume", for: .operate, within: .journal(), respond: resume)
+    }
+
+    package func add(to methods: inout PeerMethods) {
+        methods.on(.queue, answerRequest)
+        methods.on(.jobSync, answerSync)
+    }
+
+    private func answerRequest(_ body: [UInt8], _ call: CallRequest) async throws(CallError)
+        -> [UInt8]
+    {
+        guard let driver else { throw .unknownMethod }
+        guard let request = QueueRequest.read(body),
+            QueueName.isValid(request.queue) || request.action == .count
+        else { throw .failed("The request is malformed.") }
+        return await driver.ask(request, for: call.caller).bytes(in: request.form)
+    }
+
+    private func answerSync(_ body: [UInt8], _ call: CallRequest) async throws(CallError) -> [UInt8]
+    {
+        guard let driver else { throw .unknownMethod }
+        return try await driver.answer(body, call)
+    }
+
+    package func membersChanged() {
+        driver?.membersChanged()
+        client.calls.membersChanged()
+    }
+
+    /// Whether the node should hold queues, and cannot tell the other members.
+    package var lacksRoomForTag: Bool { tag?.lacksRoom ?? false }
+
+    /// Whether the member is away, and may have jobs on its disk.
+    package func isAwayWithJobs(_ member: String) -> Bool {
+        client.directory.view?.absentSince[member] != nil
+    }
+
+    // MARK: Draining
+
+    private func drain(_ request: Request) throws(Problem) -> Handling {
+        let timeout = try request.query.timeout(standard: .seconds(30))
+        try request.requireNoMembers(of: "a drain")
+        return .task(.journal(after: timeout + OwnJobTag.timeout)) {
+            [self] () async throws(Problem) in
+            guard driver != nil else { throw .noDiskForJobs }
+            _ = try client.view()
+            try await announce(.draining)
+            await handOver(within: timeout)
+            return try await holdingResponse()
+        }
+    }
+
+    private func resume(_ request: Request) async throws(Problem) -> Response {
+        try request.query.allow()
+        try request.requireNoMembers(of: "a resume")
+        guard driver != nil else { throw .noDiskForJobs }
+        _ = try client.view()
+        try await announce(.holding)
+        return try await holdingResponse()
+    }
+
+    private func holdingResponse() async throws(Problem) -> Response {
+        guard let held = await driver?.holdings() else { throw .holderUnavailable([]) }
+        let isHolding = try client.view().members.holding.contains(client.access.roster.localName)
+        return Response(
+            json: HoldingBody(holding: isHolding, jobs: held.jobs, onlyHere: held.onlyHere)
+        )
+    }
+
+    private var otherHolders: Int { client.directory.otherHolders }
+
+    /// Waits until the other holders have all that they can take.
+    private func handOver(within timeout: Duration) async {
+        await wait(atMost: timeout) { held in
+            // Beside a single holder, this node stays the second disk.
+            switch otherHolders {
+            case 0: true
+            case 1: held.own == 0 && held.onlyHere == 0 && held.isFlushed && held.isSwept
+            default: held.jobs == 0 && held.isFlushed && held.isSwept
+            }
+        }
+    }
+
+    private func wait(atMost timeout: Duration, until isDone: (JobHoldings) -> Bool) async {
+        let end = ContinuousClock.now + timeout
+        while .now < end, await holdings(within: end - .now).map(isDone) != true {
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    private func holdings(within timeout: Duration = journalTimeout) async -> JobHoldings? {
+        guard let driver else { return JobHoldings() }
+        return await Task(operation: driver.holdings).value(within: timeout) ?? nil
+    }
+
+    private func announce(_ standing: JobTag.Standing) async throws(Problem) {
+        guard standing == .stopped || !isRetiring.load(ordering: .acquiring) else { throw .leaving }
+        try await tag?.change { $0.wanted = standing }.next()
+    }
+
+    // MARK: Ending
+
+    /// The jobs that only this node has; `nil` if the journal does not tell.
+    ///
+    /// - `isPreview`: leaves out those whose copies are made within a second. Other holders may
+    ///   be listed and yet cut off or full, so their presence alone promises nothing.
+    package func stranded(isPreview: Bool) async -> Int? {
+        guard isPreview, otherHolders > 0 else { return await holdings()?.onlyHere }
+        var fewest: Int?
+        await wait(atMost: Self.copyTimeout) { held in
+            fewest = min(held.onlyHere, fewest ?? .max)
+            return fewest == 0
+        }
+        return fewest
+    }
+
+    /// Hands the node's jobs over, before it leaves for good.
+    package func leave(within timeout: Duration) async {
+        guard otherHolders > 0, await holdings()?.isEmpty != true else { return }
+        try? await announce(.draining)
+        await handOver(within: timeout)
+    }
+
+    /// Ends the waits of workers, and lets other holders take over.
+    ///
+    /// The only holder goes on until `retire`, since requests that are finishing may add jobs.
+    package func beginStop() async {
+        client.calls.endLeases()
+        if otherHolders > 0 { await retire() } else { driver?.endWaits() }
+    }
+
+    /// Refuses clients, sends the last changes, and tells the cluster if jobs stay on the disk.
+    package func retire() async {
+        guard let driver, !isRetiring.exchange(true, ordering: .acquiringAndReleasing) else {
+            return
+        }
+        // Before the node has found its cluster, it has changed nothing.
+        guard client.directory.view != nil else { return driver.retire() }
+        let end = ContinuousClock.now + Self.flushTimeout
+        await Task(operation: driver.stop).value(within: Self.flushTimeout)
+        await wait(atMost: end - .now, until: \.isFlushed)
+        driver.retire()
+        let held = await holdings()
+        // The second copies that a drain has left here hide no job from the others.
+        let isDrained = tag?.wanted == .draining && held?.onlyHere == 0
+        if held?.jobs != 0, !isDrained { try? await announce(.stopped) }
+    }
+}

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+package import GatewayRequests
+import HTTP1
+import HTTPServer
+import JSONText
+import JobQueue
+import TextForms
+
+/// `POST /queues/{name}/jobs` adds one job, or one for each line: all of them, or none.
+struct JobsRoute: Sendable {
+    let client: QueueClient
+
+    func add(to router: inout Router) {
+        router.on(.post, "/queues/{name}/jobs", for: .send, handle: addJobs)
+    }
+
+    private func addJobs(_ request: Request) throws(Problem) -> Handling {
+        let queue = try request.queueName()
+        let minCopies = try Self.minCopies(in: request.query)
+        let key = try IdempotencyKey(request.fields)
+        let jobs: [NewJob] = try JobsRequest(request).jobs
+        return .task(.holder(after: QueueBudget.copyLimit, isSafe: key != nil)) {
+            () async throws(Problem) in
+            let added = try await client.add(jobs, to: queue, key: key?.text, minCopies: minCopies)
+            let body = AddedJobsBody(
+                queue: queue,
+                ids: added.ids.map(\.jobText),
+                copies: added.copies
+            )
+            var response = Response(json: body, capacity: 128 + 36 * jobs.count)
+            if added.isRepeated { response.fields.append(IdempotencyKey.replayedField, "true") }
+            return response
+        }
+    }
+
+    private static func minCopies(in query: Query) throws(Problem) -> Int {
+        switch try query.single("minCopies") {
+        case nil, "1": 1
+        case "2": 2
+        default: throw .invalidRequest(field: "minCopies", reason: "minCopies must be 1 or 2.")
+        }
+    }
+}
+
+extension Deadline {
+    /// For work that looks for a holder for the last time after `wait`.
+    package static func holder(
+        after wait: Duration = .zero,
+        cancelsWork: Bool = false,
+        isSafe: Bool = true
+    )
+        -> Deadline
+    {
+        let time = wait + QueueBudget.search + QueueBudget.request + .seconds(1)
+        return Deadline(time, or: .holderUnavailable([], isSafe: isSafe), cancelsWork: cancelsWork)
+    }
+}
+
+/// The jobs in a request's body, without their ids.
+private struct JobsRequest {
+    private static let optionNames: [String] = ["delay", "ttl", "attempts", "backoff"]
+
+    private(set) var jobs: [NewJob] = []
+    private var bytes: Int = 0
+
+    init(_ request: Request) throws(Problem) {
+        try request.query.allow("delay", "ttl", "attempts", "backoff", "minCopies")
+        var shared = JobChoices()
+        for name in Self.optionNames {
+            if let text = try request.query.single(name) { try shared.set(name, to: text) }
+        }
+        try request.requireNoCoding()
+        let type = request.fields["Content-Type"]?.part(before: ";").withoutOuterSpace.lowercased()
+        if type.map(BodyType.ofLines.contains) == true {
+            try read(lines: request.body, shared)
+        } else if try BodyType(request, accepted: Self.accepted) == .bytes {
+            try append(JobContent(request.body), shared)
+        } else if Self.hasLines(request.body) {
+            try read(lines: request.body, shared)
+        } else {
+            var reader = try BodyReader(request.body)
+            try read(from: &reader, shared)
+        }
+    }
+
+    private static let accepted: [String] = [
+        "application/json", BodyType.ofLines[0], "application/octet-stream",
+    ]
+
+    /// Whether a second object begins a line, as when curl sends lines without their type.
+    private static func hasLines(_ body: [UInt8]) -> Bool {
+        var lines = JSONLines(body)
+        guard let first = lines.next(), let second = lines.next() else { return false }
+        return body[first.range].last { $0 > UInt8(ascii: " ") } == UInt8(ascii: "}")
+            && body[second.range].first { $0 > UInt8(ascii: " ") } == UInt8(ascii: "{")
+    }
+
+    private mutating func read(lines body: [UInt8], _ shared: JobChoices) throws(Problem) {
+        var reader = BodyReader(lines: body)
+        for (number, range) in JSONLines(body) {
+            do throws(Problem) {
+                try reader.enterObject(in: range)
+                try read(from: &reader, shared)
+            } catch {
+                throw error.inLine(number).adding("No line was stored.")
+            }
+        }
+        guard !jobs.isEmpty else {
+            throw .invalidRequest(
+                field: nil,
+                reason: "The body is empty; send a line for each job."
+            )
+        }
+    }
+
+    private mutating func read(from reader: inout BodyReader, _ shared: JobChoices) throws(Problem)
+    {
+        var options = shared
+        var fields = PayloadFields()
+        var attributes: [String: String] = [:]
+        while let field = try reader.nextField() {
+            if try fields.read(field, from: &reader) { continue }
+            let name = reader.name(of: field)
+            if name == "attributes" {
+                attributes = try Self.attributes(from: &reader)
+                continue
+            }
+            guard Self.optionNames.contains(name) else {
+                let known: [String] = ["text", "json", "base64", "attributes"] + Self.optionNames
+                throw .unknownField(name, known: known)
+            }
+            let text =
+                name == "attempts"
+                ? String(decoding: try reader.compactValue(), as: UTF8.self)
+                : try reader.string(name)
+            try options.set(name, to: text)
+        }
+        try append(JobContent(try fields.payload, attributes: attributes), options)
+    }
+
+    private static func attributes(from reader: inout BodyReader) throws(Problem) -> [String:
+        String]
+    {
+        func refusal(_ reason: String) -> Problem {
+            .invalidRequest(field: "attributes", reason: reason)
+        }
+        guard try reader.enterInnerObject() else {
+            throw refusal("attributes must be an object of strings, such as {\"trace\":\"a1\"}.")
+        }
+        var attributes: [String: String] = [:]
+        var bytes = 0
+        while let name = try reader.nextInnerName() {
+            guard QueueName.isValidAttribute(name) else {
+                throw refusal(
+                    "The name of an attribute must be 1 to 256 letters, digits, dots, hyphens "
+                        + "or underscores."
+                )
+            }
+            let value: String = try reader.string("attributes.\(name)")
+            attributes[name] = value
+            bytes += name.utf8.count + value.utf8.count
+            guard attributes.count <= JobContent.attributeLimit, bytes <= JobContent.attributeBytes
+            else {
+                throw refusal(
+                    "A job has \(JobContent.attributeLimit) attributes with "
+                        + "\(JobContent.attributeBytes) bytes at most; put the rest into its "
+                        + "payload."
+                )
+            }
+        }
+        return attributes
+    }
+
+    private mutating func append(_ content: JobContent, _ options: JobChoices) throws(Problem) {
+        func tooLarge(_ detail: String, limit: Int) -> Problem {
+            Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+        }
+        guard content.payload.count <= JobContent.payloadLimit else {
+            let limit = JobContent.payloadLimit
+            throw tooLarge("A job has \(limit) bytes at most; send a reference.", limit: limit)
+        }
+        bytes += content.size
+        guard jobs.count < QueueRequest.addLimit, bytes <= QueueRequest.addBytes else {
+            let detail =
+                "A request adds \(QueueRequest.addLimit) jobs with \(QueueRequest.addBytes) bytes "
+                + "at most; send several."
+            throw tooLarge(detail, limit: QueueRequest.addBytes)
+        }
+        jobs.append(NewJob(id: 0, options, content))
+    }
+}
+
+extension JobChoices {
+    static let longestDelay: Duration = .seconds(365 * 86_400)
+
+    mutating func set(_ name: String, to text: String) throws(Problem) {
+        func duration(in range: ClosedRange<Duration>, like example: String) throws(Problem)
+            -> Duration
+        {
+            try .read(text, field: name, in: range, example: example)
+        }
+        switch name {
+        case "delay": delay = try duration(in: .zero...Self.longestDelay, like: "5m")
+        case "ttl": ttl = try duration(in: .seconds(1)...Self.longestDelay, like: "24h")
+        case "backoff": backoff = try duration(in: .zero ... .seconds(86_400), like: "10s")
+        default:
+            guard let number = Int(digits: text), (1...10_000).contains(number) else {
+                throw .invalidRequest(
+                    field: name,
+                    reason: "attempts must be a whole number from 1 to 10000."
+                )
+            }
+            attempts = number
+        }
+    }
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayJobs
+import GatewayRequests
+import HTTP1
+import HTTPServer
+import JSONText
+import JobQueue
+import SQS
+
+/// Creates, finds, lists, purges and deletes queues, and reads and sets their attributes.
+///
+/// Every name works for messages. A queue is found and listed only if it has settings: frameworks
+/// create a queue that they do not find, and some tell their visibility timeout only then.
+struct QueueActions: Sendable {
+    private static let account: String = "000000000000"
+    private static let time: Duration = Deadline.holder(after: QueueBudget.copyLimit).time
+    /// Each takes `QueueClient.purgeTime`, and SDKs wait for a minute.
+    private static let purgeRounds: Int = 3
+
+    let client: QueueClient
+    let queue: String
+    let request: Request
+    let signer: SigningClient
+
+    private func url(of name: String) -> String {
+        "\(request.scheme)://\(request.fields["Host"] ?? "localhost")/\(Self.account)/\(name)"
+    }
+
+    private var located: Response { Response { $0.member("QueueUrl", url(of: queue)) } }
+
+    private var missing: SQSError {
+        let message =
+            "The queue \(queue) has no settings; CreateQueue makes them, and keeps its jobs."
+        return SQSError(.queueDoesNotExist, message)
+    }
+
+    private static func doubt(about members: [String]) -> String? {
+        members.isEmpty ? nil : "members-not-known"
+    }
+
+    func create(_ wanted: [QueueAttribute: Duration]) -> Handling {
+        .sqs(within: Self.time) {
+            let former: QueueSettings? = try await client.settings(of: queue).values
+            for (attribute, value) in wanted where attribute.stored(in: former) ?? value != value {
+                let message: String =
+                    "The queue \(queue) exists with another \(attribute.rawValue); change it with "
+                    + "SetQueueAttributes."
+                throw SQSError(.queueNameExists, message)
+            }
+            var values = wanted.filter { $0.key.stored(in: former) == nil }
+            for attribute in QueueAttribute.allCases where former == nil {
+                values[attribute] = wanted[attribute] ?? attribute.value(in: nil)
+            }
+            if !values.isEmpty {
+                try signer.require([.operate], at: queue)
+                try await store(values)
+            }
+            return located
+        }
+    }
+
+    func set(_ values: [QueueAttribute: Duration]) -> Handling {
+        .sqs(within: Self.time) {
+            try await store(values)
+            return Response { _ in }
+        }
+    }
+
+    private func store(_ values: [QueueAttribute: Duration]) async throws(Problem) {
+        let change = QueueAttribute.change(to: values, revision: QueueClient.nextRevision)
+        _ = try await client.settings(of: queue, after: change)
+    }
+
+    func find() -> Handling {
+        .sqs(within: Self.time) {
+            guard try await client.settings(of: queue).values != nil else { throw missing }
+            return located
+        }
+    }
+
+    func list(prefix: String, limit: Int?, after: String?) -> Handling {
+        .sqs(within: Self.time) {
+            let all: QueuesBody = try await client.count()
+            let names: [String] = all.queues.filter { $0.settings != nil }.map(\.name).filter {
+                $0.hasPrefix(prefix) && $0 > after ?? "" && signer.sees(queue: $0)
+            }
+            let page: ArraySlice<String> = names.prefix(limit ?? 1_000)
+            return Response(doubt: Self.doubt(about: all.notKnown)) { json in
+                json.member("QueueUrls", page.isEmpty ? nil : page.map(url))
+                json.member("NextToken", page.count < names.count ? page.last : nil)
+            }
+        }
+    }
+
+    func attributes(_ names: Set<String>) -> Handling {
+        .sqs(within: Self.time) {
+            let wantsAll: Bool = names.contains("All")
+            // Also fails if no holder answers, whose jobs must not be counted as none.
+            let settings: QueueSettings? = try await client.settings(of: queue).values
+            let region: String = (try? RequestSignature(in: request.fields))?.region ?? "us-east-1"
+            var values: [String: String] = QueueAttribute.constants
+            values["QueueArn"] = "arn:aws:sqs:\(region):\(Self.account):\(queue)"
+            for attribute in QueueAttribute.allCases {
+                values[attribute.rawValue] = "\(attribute.value(in: settings).components.seconds)"
+            }
+            var notKnown: [String] = []
+            if wantsAll || !names.isDisjoint(with: QueueAttribute.counts) {
+                let body: QueueBody = try await client.count(queue)
+                notKnown = body.notKnown ?? []
+                for (name, count) in zip(
+                    QueueAttribute.counts,
+                    [body.waiting, body.running, body.delayed]
+                ) {
+                    values[name] = "\(count)"
+                }
+            }
+            let shown = values.filter { wantsAll || names.contains($0.key) }.sorted(by: <)
+            return Response(doubt: Self.doubt(about: notKnown)) { json in
+                guard !shown.isEmpty else { return }
+                json.key("Attributes")
+                json.openObject()
+                for (name, value) in shown {
+                    json.key(name)
+                    json.string(value)
+                }
+                json.closeObject()
+            }
+        }
+    }
+
+    /// Dead letters stay, as they would in a queue of their own.
+    func purge(deletes: Bool) -> Handling {
+        .sqs(within: Self.time + QueueClient.purgeTime * Self.purgeRounds) {
+            var deleted: Int = 0
+            for _ in 1...Self.purgeRounds {
+                let result: PurgedJobsBody = try await client.purge(queue)
+                deleted += result.deleted
+                if result.more { continue }
+                // Also fails if no holder answers, so that none can have purged.
+                let exists: Bool = try await client.settings(of: queue).values != nil
+                if deletes {
+                    guard exists || deleted > 0 else { throw missing }
+                    let change = SettingsChange(nil, leastRevision: QueueClient.nextRevision)
+                    _ = try await client.settings(of: queue, after: change)
+                }
+                return Response(doubt: Self.doubt(about: result.notKnown)) { _ in }
+            }
+            throw SQSError(
+                .serviceUnavailable,
+                "\(deleted) messages are deleted; repeat the request."
+            )
+        }
+    }
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayAPI
+package import GatewayCluster
+import GatewayRequests
+package import Logging
+package import Memberlist
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Forwards TCP connections from the listeners of `--forward`, and to local `tcp://` services.
+package final class Forwarder: NodeFeature {
+    /// A list of forwards with their sockets, so that `adopt` cannot fail.
+    package struct Plan: Sendable {
+        fileprivate var sockets: [Forward: ForwardSocket] = [:]
+
+        package init() {}
+    }
+
+    let access: NodeAccess
+    let traffic: ServiceTraffic
+    let monitor: RequestMonitor
+    let counts: ProxyCounts
+    let start: Instant = MonotonicClock.now
+    let services: LocalServices
+    private let logger: Logger
+    private let refusals = RepeatedWarning()
+    private let plan = Mutex(Plan())
+
+    /// Shares the balancers, limits and counts of `proxy`.
+    package init(beside proxy: RequestProxy, logger: Logger) {
+        access = proxy.access
+        traffic = proxy.traffic
+        monitor = proxy.monitor
+        counts = proxy.counts
+        self.services = proxy.services
+        self.logger = logger
+    }
+
+    private func onEachLoop(_ job: @escaping @Sendable (ForwardedConnections) -> Void) {
+        for remote in access.node.loops { remote.post { job(self.connections(on: $0)) } }
+    }
+
+    private func connections(on loop: EventLoop) -> ForwardedConnections {
+        if let connections = loop.guest(ForwardedConnections.self) { return connections }
+        let connections = ForwardedConnections(on: loop, roster: access.roster)
+        loop.host(connections)
+        return connections
+    }
+
+    // MARK: Connections of clients
+
+    /// Where the forwards listen, with the ports that the system has chosen.
+    package var addresses: [String] {
+        plan.withLock { $0.sockets.values.map { "\($0.listening.address)" } }
+    }
+
+    var forwards: [Forward] { plan.withLock { Array($0.sockets.keys) } }
+
+    package func add(to methods: inout PeerMethods) {
+        methods.onStreamed(.connect, take)
+    }
+
+    /// Binds the addresses that are new; nothing else changes yet.
+    package func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
+        let present: Plan = plan.withLock { $0 }
+        var next = Plan()
+        for forward in forwards {
+            next.sockets[forward] =
+                present.sockets.first { $0.key.address == forward.address }?
+                .value
+            guard next.sockets[forward] == nil else { continue }
+            do { next.sockets[forward] = try ForwardSocket(forward.address) } catch {
+                throw ForwardError(address: forward.address, cause: error)
+            }
+        }
+        return next
+    }
+
+    /// Replaces the forwards, and resets the connections of those that are gone.
+    package func adopt(_ next: Plan) {
+        let former: Plan = listen(next)
+        onEachLoop { connections in
+            for case let end as ForwardIngress in connections.ends.values
+            where next.sockets[end.forward] == nil {
+                end.abort("forward-removed")
+            }
+        }
+        for (forward, socket) in next.sockets where former.sockets[forward] == nil {
+            let metadata: Logger.Metadata = [
+                "address": "\(socket.listening.address)", "service": "\(forward.service)",
+            ]
+            logger.info("forward is listening", metadata: metadata)
+            guard !forward.address.isLoopback else { continue }
+            logger.warning("a forward is open to other machines", metadata: metadata)
+        }
+    }
+
+    /// Closes the listeners; open connections go on.
+    package func stopListening() { _ = listen(Plan()) }
+
+    /// Returns the former plan.
+    private func listen(_ next: Plan) -> Plan {
+        onEachLoop { [self] connections in
+            for listener in connections.listeners { listener.stop() }
+            connections.listeners = next.sockets.map {
+                ForwardListener($0, $1, self, among: connections)
+            }
+        }
+        return plan.withLock { exchange(&$0, with: next) }
+    }
+
+    /// Counts and logs a connection that has reached no instance.
+    func refused(at forward: Forward, _ problem: Problem) {
+        counts.forwardsRefused.increment()
+        guard refusals.isDue("\(forward.service) \(problem.body.code)") else { return }
+        logger.warning(
+            "a forwarded connection reached no instance",
+            metadata: ["service": "\(forward.service)", "reason": "\(problem.body.detail)"]
+        )
+    }
+
+    // MARK: Connections of members
+
+    /// Serves the method `pingd.connect` on the traffic thread of its caller.
+    package func take(_ call: IncomingCall) -> CallListener {
+        guard let loop = EventLoop.current else { preconditionFailure("a call outside a loop") }
+        let target: ServiceCall.Target? = call.isStreamed ? ServiceCall(call.body)?.target : nil
+        let egress = ForwardEgress(call.handle, among: connections(on: loop))
+        egress.start(for: call.caller, to: target, self)
+        return egress.listener
+    }
+}

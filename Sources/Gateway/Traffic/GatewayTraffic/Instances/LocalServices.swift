@@ -1,0 +1,383 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+package import GatewayCluster
+package import GatewayRequests
+import HTTP1
+package import HTTPServer
+package import Logging
+import Memberlist
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Owns the `InstanceTable`: announces, stores and logs its changes, and hands requests to it.
+package final class LocalServices: NodeFeature {
+    typealias Condition = @Sendable (InstanceTable) -> Bool
+
+    private struct State: Sendable {
+        /// `nil` until the first settings have come.
+        var settings: ServiceSettings?
+        var table = InstanceTable()
+        /// `nil` while the node has rules, and does not know its instances yet.
+        var access: ServiceAccess? = ServiceAccess()
+        /// The services in the last warning about rules without an instance.
+        var mismatched: Set<String> = []
+        var announced: [ServiceOffer] = []
+        var isLeaving: Bool = false
+        var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
+        var lastWaiter: UInt64 = 0
+    }
+
+    /// `nil` without a journal.
+    let store: InstanceStore?
+    private let state = Mutex(State())
+    private let announcer: ServiceAnnouncer
+    /// Gives its limits and counts to the instances; `nil` for a node that proxies no requests.
+    let proxy: ProxyBackend?
+    private let roster: Roster
+    private let logger: Logger
+    private let alarm = Alarm()
+    private let tagAlarm = Alarm()
+    private let hasTagRules = Atomic<Bool>(false)
+    private let denials = RepeatedWarning()
+
+    /// With `awaitsRules`, nothing is proxied before the first settings.
+    package init(
+        announcer: ServiceAnnouncer,
+        proxy: ProxyBackend?,
+        store: InstanceStore?,
+        roster: Roster,
+        awaitsRules: Bool,
+        logger: Logger
+    ) {
+        self.announcer = announcer
+        self.proxy = proxy
+        self.store = store
+        self.logger = logger
+        self.roster = roster
+        if awaitsRules { state.withLock { $0.access = nil } }
+        // Members may call the upstream before the settings come; those report a failure.
+        var first = ServiceSettings()
+        first.upstream = proxy?.settings.upstream
+        first.trust = proxy?.settings.trust
+        guard let factory = factory(first) else { return }
+        state.withLock { try? $0.table.adopt(factory) }
+    }
+
+    /// The requests that this node proxies to its applications.
+    package var open: Int { table.all.reduce(0) { $0 + $1.open } }
+    /// The ids of instances that have expired without a successor, by service.
+    var expired: [ServiceName: InstanceID] { table.unrenewed(at: MonotonicClock.now) }
+    /// Why a `tcp://` instance with a persistent drain fails its check, by service.
+    package var failingStandbys: [String: String] {
+        var reasons: [String: String] = [:]
+        for instance in table.all
+        where instance.drain == .asked(persists: true) && !instance.serving.definition.speaksHTTP {
+            guard case .failing = instance.serving.health.state else { continue }
+            reasons[instance.name.service.text] = instance.serving.health.state.reason
+        }
+        return reasons
+    }
+    var table: InstanceTable { state.withLock { $0.table } }
+    var settings: ServiceSettings? { state.withLock { $0.settings } }
+
+    private func factory(_ settings: ServiceSettings?) -> TargetFactory? {
+        guard let proxy, let settings else { return nil }
+        return TargetFactory(
+            proxy: proxy,
+            settings: settings,
+            whenChecked: { [weak self] name, check, result in
+                self?.note(result, of: name) { $0.check === check }
+            },
+            whenReported: { [weak self] name, application, event in
+                guard case .refused(let error) = event else { return self?.advance() ?? () }
+                self?.note(CheckResult(error), of: name) {
+                    $0.application === application && $0.check != nil
+                }
+            }
+        )
+    }
+
+    package func add(to router: inout Router) {
+        DrainRoute(roster: roster, services: self).add(to: &router)
+        InstancesRoute(roster: roster, services: self).add(to: &router)
+    }
+
+    package func add(to methods: inout PeerMethods) {
+        if proxy != nil { methods.onStreamed(.proxy, takeForUpstream) }
+        methods.onStreamed(.service, take)
+    }
+
+    // MARK: Changes
+
+    /// Applies the settings, and the first time also what the journal has.
+    package func adopt(_ settings: ServiceSettings) throws(Problem) {
+        guard let factory = factory(settings) else { return }
+        try state.withLock { state throws(Problem) in
+            var table: InstanceTable = state.table
+            try table.adopt(factory)
+            if state.settings == nil {
+                store?.restore(into: &table, factory, at: MonotonicClock.now, logger)
+            }
+            try commit(table, with: settings, &state)
+        }
+        proxy?.streams.set(settings.streams)
+    }
+
+    /// Makes a change that a client asks for; if anything refuses it, nothing changes.
+    func change(_ body: (inout InstanceTable, TargetFactory) throws(Problem) -> Void)
+        throws(Problem)
+    {
+        try state.withLock { state throws(Problem) in
+            guard let factory = factory(state.settings) else { throw .nodeNotReached }
+            var table: InstanceTable = state.table
+            try body(&table, factory)
+            try commit(table, with: factory.settings, &state)
+        }
+    }
+
+    /// Changes what is remembered of lost and stopped instances.
+    func changeLosses<Value: Sendable>(_ body: (inout ExpiredInstances) -> Value) -> Value {
+        state.withLock { state in
+            let former: ExpiredInstances = state.table.expired
+            let result: Value = body(&state.table.expired)
+            let next: ExpiredInstances = state.table.expired
+            if next.stops != former.stops { announcer.announce(stops: next.stops) }
+            if next.latest != former.latest || next.stops != former.stops {
+                store?.save(state.table)
+            }
+            return result
+        }
+    }
+
+    /// Registers an instance, or renews it; returns whether it is new.
+    func register(_ registration: Registration) throws(Problem) -> Bool {
+        let name = InstanceName(registration.definition)
+        let now: Instant = MonotonicClock.now
+        let isRenewal: Bool = state.withLock { state in
+            guard let time = registration.timeToLive, state.table[name]?.expiry != nil,
+                state.table[name]?.latest.registration?.body == registration.body
+            else { return false }
+            state.table[name]?.expiry = now + time
+            state.table[name]?.registered?.last = now
+            return true
+        }
+        guard !isRenewal else { return false }
+        guard !state.withLock({ $0.isLeaving }) else { throw .server(.shuttingDown) }
+        var isNew: Bool = false
+        try change { table, factory throws(Problem) in
+            isNew = table[name].map { $0.drain == .removed } ?? true
+            try table.register(registration, factory, at: now)
+        }
+        return isNew
+    }
+
+    private func note(
+        _ result: CheckResult,
+        of name: InstanceName,
+        at matches: (InstanceTarget) -> Bool
+    ) {
+        let now: Instant = MonotonicClock.now
+        let isNews: Bool = state.withLock { state in
+            guard var instance = state.table[name] else { return false }
+            defer { state.table[name] = instance }
+            if matches(instance.serving) { return instance.serving.note(result, at: now) }
+            guard instance.next.map(matches) == true, instance.next?.note(result, at: now) == true
+            else { return false }
+            InstanceLog(logger: logger).logFailure(ofNext: instance.latest)
+            return true
+        }
+        if isNews { advance() }
+        if case .failed(.command, _) = result { moveConnections(from: name) }
+    }
+
+    /// Resets the connections to a server that its check rejects, such as a demoted primary.
+    ///
+    /// Without another instance they stay, because the fault may lie with the check.
+    private func moveConnections(from name: InstanceName) {
+        guard let target = table[name]?.serving, !target.definition.speaksHTTP,
+            target.health.state == .failing(.command),
+            let all = roster.servicesSoFar[name.service]?.instances
+        else { return }
+        // The list may still have this instance as healthy.
+        let others: [ServiceInstance] = all.filter {
+            $0.member.name != roster.localName || ($0.offer.id ?? .standard) != name.id
+        }
+        guard others.contains(where: { $0.health == .healthy }) else { return }
+        target.application.endRequests { _ in false }
+    }
+
+    /// Advances the table on another thread, once for all news until then.
+    private func advance(at time: Instant = .origin) {
+        alarm.set(to: time) { [weak self] in try? self?.change { _, _ in } }
+    }
+
+    /// The caller holds the lock, so that an older state never replaces a newer one.
+    private func commit(
+        _ changed: InstanceTable,
+        with settings: ServiceSettings,
+        _ state: inout State
+    ) throws(Problem) {
+        var table: InstanceTable = changed
+        let now: Instant = MonotonicClock.now
+        for instance in table.all
+        where state.isLeaving && instance.drain == nil && instance.name != .upstream {
+            table[instance.name]?.drain = .asked(persists: false)
+        }
+        table.advance(to: now)
+        let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
+        if offers != state.announced { try announcer.announce(offers) }
+        if table.expired.stops != state.table.expired.stops {
+            announcer.announce(stops: table.expired.stops)
+        }
+        InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
+        store?.save(table)
+        state.table = table
+        state.announced = offers
+        state.settings = settings
+        apply(settings.rules, &state)
+        for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
+        // An overtaken alarm sleeps on, so distant ones would pile up.
+        guard let expiry = table.all.compactMap(\.expiry).min() else { return }
+        advance(at: min(expiry, now + .seconds(30)))
+    }
+
+    // MARK: Waiting
+
+    /// Returns when the condition holds, or after the timeout.
+    func wait(atMost timeout: Duration, until condition: @escaping Condition) async {
+        let (wakes, wake) = AsyncStream<Void>.makeStream()
+        let number: UInt64 = state.withLock { state in
+            state.lastWaiter += 1
+            state.waiters[state.lastWaiter] = (condition, wake)
+            return state.lastWaiter
+        }
+        advance()
+        _ = await wakes.next(within: timeout)
+        state.withLock { $0.waiters[number] = nil }
+    }
+
+    /// Returns when gossip has passed the present states on, or after `ServiceAnnouncer.timeout`.
+    func tellMembers() async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            state.withLock { state in
+                do throws(Problem) {
+                    try announcer.announce(state.announced) { continuation.resume() }
+                } catch {
+                    continuation.resume()
+                }
+            }
+        }
+    }
+
+    /// Takes all instances out before the node leaves, and waits until the members have heard it.
+    package func drainAll() async {
+        let hasServices: Bool = state.withLock { state in
+            state.isLeaving = true
+            return !state.announced.isEmpty
+        }
+        guard hasServices else { return }
+        try? change { _, _ in }
+        await tellMembers()
+    }
+
+    /// Ends the checks; the journal keeps what it has.
+    package func stop() { _ = state.withLock { exchange(&$0, with: State()) } }
+
+    // MARK: Requests
+
+    /// Chooses the application for a member's request or connection; every route passes here.
+    func admit(
+        _ caller: String,
+        to target: ServiceCall.Target,
+        speaksHTTP: Bool,
+        noticesTo user: LoopAddress
+    ) throws(ProxyRefusal) -> Application.OpenRequest {
+        let service: ServiceName = target.service
+        // The request is counted under the lock, so that no drain and no new rule can miss it.
+        var access: ServiceAccess?
+        let request: Application.OpenRequest? = state.withLock { state in
+            access = state.access
+            guard
+                let chosen = state.table.application(
+                    for: service,
+                    target.id,
+                    speaksHTTP: speaksHTTP
+                )
+            else { return nil }
+            return Application.OpenRequest(of: caller, at: chosen, noticesTo: user)
+        }
+        guard let access else {
+            throw ProxyRefusal(.unreachable, "It is starting; try again.")
+        }
+        guard request != nil || access.rules[service] != nil else { throw absence(of: service) }
+        guard access.allows(caller, to: service, speaksHTTP: speaksHTTP, roster) else {
+            throw deny(caller, by: service, "the service")
+        }
+        guard let request else { throw absence(of: service) }
+        if let other = access.sharedRule(against: caller, at: request.application, roster) {
+            throw deny(caller, by: other, "another service at the same address")
+        }
+        return request
+    }
+
+    private func absence(of service: ServiceName) -> ProxyRefusal {
+        ProxyRefusal(
+            service == .upstream ? .noUpstream : .unreachable,
+            table.isDraining(service)
+                ? "Its instance of the service is draining; try again."
+                : "It no longer has the service; try again."
+        )
+    }
+
+    private func deny(_ caller: String, by service: ServiceName, _ object: String)
+        -> ProxyRefusal
+    {
+        proxy?.counts.denied.increment()
+        if denials.isDue("\(service) \(caller)") {
+            logger.warning(
+                "a member is not allowed to reach a service",
+                metadata: ["member": "\(caller)", "service": "\(service)"]
+            )
+        }
+        return ProxyRefusal(forbidding: .member, "It does not allow this member to reach \(object)")
+    }
+
+    /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.
+    package func membersChanged() {
+        guard hasTagRules.load(ordering: .relaxed) else { return }
+        tagAlarm.set(to: MonotonicClock.now + .milliseconds(250)) { [weak self] in
+            guard let self else { return }
+            state.withLock { endDeniedRequests($0) }
+        }
+    }
+
+    private func endDeniedRequests(_ state: State) {
+        guard let access = state.access else { return }
+        for instance in state.table.all {
+            for application in instance.applications {
+                application.endRequests { [roster, service = instance.name.service] in
+                    access.allows($0, to: service, speaksHTTP: application.speaksHTTP, roster)
+                        && access.sharedRule(against: $0, at: application, roster) == nil
+                }
+            }
+        }
+    }
+
+    private func apply(_ rules: [ServiceName: MemberRule], _ state: inout State) {
+        let access = ServiceAccess(rules, for: state.table)
+        hasTagRules.store(rules.values.contains(where: \.hasTags), ordering: .relaxed)
+        if exchange(&state.access, with: access) != access { endDeniedRequests(state) }
+        let (unused, open): ([String], [String]) = access.mismatch(in: state.table) ?? ([], [])
+        let names = Set<String>(unused + open)
+        guard !names.isSubset(of: exchange(&state.mismatched, with: names)) else { return }
+        logger.warning(
+            "a rule of --service-allow has no instance, and other services are open to all",
+            metadata: [
+                "rules": "\(unused.joined(separator: ","))",
+                "open": "\(open.joined(separator: ","))",
+            ]
+        )
+    }
+}

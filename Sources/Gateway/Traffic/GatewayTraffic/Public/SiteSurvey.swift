@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+package import Findings
+package import GatewayCluster
+package import Memberlist
+import Reactor
+import Synchronization
+
+/// Finds out which sites the gateways have, and whether they serve them
+/// (docs/internals/shared-findings.md#sites).
+package final class SiteSurvey: NodeFeature {
+    private typealias Gateway = (member: Member, tag: String)
+
+    private static let listTimeout: Duration = .seconds(1)
+    private static let checkTimeout: Duration = .seconds(2)
+
+    private let route: PublicRoute
+    private let check: SiteCheck
+    private let access: NodeAccess
+    private let lists = SiteLists()
+    private let surveys = SharedTask<(GatewayFacts, start: Instant)>(for: .milliseconds(500))
+
+    package init(_ route: PublicRoute, access: NodeAccess) {
+        self.route = route
+        self.access = access
+        check = SiteCheck(route: route, access: access)
+    }
+
+    /// `nil` for a node without sites.
+    package var ownTag: String? { route.siteList.tag }
+
+    package func add(to methods: inout PeerMethods) {
+        methods.on(.sites, answer)
+    }
+
+    /// Answers the method `pingd.sites`.
+    package func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+        body == SiteCheck.request ? SiteCheck.reply(check.faults) : Array(route.siteList.text.utf8)
+    }
+
+    /// Judges this node's own sites; only a gateway makes calls, and only for a tag that is new.
+    ///
+    /// A balancer leads a visitor to any gateway, so one that differs breaks the session, or HTTPS.
+    package func ownFacts() async -> (sites: SiteFacts, gateways: GatewayFacts) {
+        let roster: MemberSnapshot = access.roster.soFar.snapshot
+        let others: [Gateway] = gateways(in: roster)
+        let own: SiteList = route.siteList
+        let known: [String: SiteList] = await lists(of: others, isFetching: !own.isEmpty)
+        var facts = SiteFacts()
+        var compared: Set<String?> = [own.tag]
+        for (member, tag) in others where !own.isEmpty && member.state == .alive {
+            guard compared.insert(tag).inserted else { continue }
+            guard let theirs = known[tag] else {
+                facts.silent.append(member.name)
+                continue
+            }
+            facts.differences += own.differences(from: theirs, of: member.name)
+        }
+        if own.isSticky { facts.earlierMembers = Self.membersWithoutStickiness(in: roster) }
+        return (facts, gatewayFacts(of: others, known))
+    }
+
+    /// Has every living gateway check its sites.
+    package func clusterFacts() async -> GatewayFacts {
+        var (facts, start) = await surveys.value { [self] in
+            let start: Instant = MonotonicClock.now
+            let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
+            let living: [String] = others.filter { $0.member.state == .alive }.map(\.member.name)
+            async let replies: [String: CallResult] =
+                access.callEach(
+                    .sites,
+                    of: living,
+                    body: SiteCheck.request,
+                    within: Self.checkTimeout
+                )
+            var facts = gatewayFacts(of: others, await lists(of: others, isFetching: true))
+            facts.reports.merge(await replies.mapValues(SiteCheck.report)) { own, _ in own }
+            facts.isClusterWide = true
+            return (facts, start)
+        }
+        facts.age = MonotonicClock.now - start
+        return facts
+    }
+
+    /// The other gateways in any state, except the retired ones.
+    private func gateways(in roster: MemberSnapshot) -> [Gateway] {
+        access.roster.tags.of(roster).compactMap { member, tags in
+            guard let tag = tags.sites, !roster.isLocal(member), !tags.isRetired else { return nil }
+            return (member, tag)
+        }
+    }
+
+    private static func membersWithoutStickiness(in roster: MemberSnapshot) -> [String] {
+        roster.members.filter {
+            $0.state == .alive && !roster.isLocal($0) && $0.hasLanes
+                && FindingTag(inMetadata: $0.metadata) == nil
+                && ReservedTag.sites.value(inMetadata: $0.metadata) == nil
+        }.map(\.name)
+    }
+
+    private func gatewayFacts(of others: [Gateway], _ known: [String: SiteList]) -> GatewayFacts {
+        var facts = GatewayFacts()
+        let own: SiteList = route.siteList
+        let name: String = access.roster.localName
+        if !own.isEmpty { facts.reports[name] = .checked(check.faults) }
+        let all: [(name: String, list: SiteList?)] =
+            others.map { ($0.member.name, known[$0.tag]) } + [(name, own)]
+        for (gateway, list) in all.sorted(by: { $0.name < $1.name }) {
+            if list == nil { facts.unlisted.append(gateway) }
+            for (host, services) in list?.services ?? [:] {
+                facts.sites[host, default: .init()].gateways.append(gateway)
+                facts.sites[host]?.services.formUnion(services)
+            }
+        }
+        return facts
+    }
+
+    /// The lists that are known, by their tags.
+    private func lists(of gateways: [Gateway], isFetching: Bool) async -> [String: SiteList] {
+        let tagged = gateways.map {
+            (name: $0.member.name, tag: $0.tag, isAlive: $0.member.state == .alive)
+        }
+        let sources: [String] = lists.sources(among: tagged, own: route.siteList)
+        if isFetching, !sources.isEmpty {
+            let replies = await access.callEach(
+                .sites,
+                of: sources,
+                body: [],
+                within: Self.listTimeout
+            )
+            for case .success(let text) in replies.values { lists.add(SiteList(text: text)) }
+        }
+        return lists.all
+    }
+}
+
+/// Keeps the lists of gateways by their digests, also when those gateways have stopped.
+final class SiteLists: Sendable {
+    /// Different lists that are kept; gateways with the same settings have the same tag.
+    private static let limit: Int = 32
+    /// Gateways that are asked for one list, since one may have been reloaded meanwhile.
+    private static let sourceLimit: Int = 2
+
+    private let known = Mutex(TaggedDocuments<SiteList>())
+
+    var all: [String: SiteList] { known.withLock(\.byTag) }
+
+    /// Drops the lists that no gateway has any more, and returns whom to ask for the missing ones.
+    func sources(among gateways: [(name: String, tag: String, isAlive: Bool)], own: SiteList)
+        -> [String]
+    {
+        let tags = Set<String>(gateways.map(\.tag))
+        return known.withLock { known in
+            known.add(own)
+            known.keep(only: tags)
+            let missing = gateways.filter { $0.isAlive && known.byTag[$0.tag] == nil }
+            return Dictionary(grouping: missing, by: \.tag).values
+                .prefix(max(0, Self.limit - known.byTag.count))
+                .flatMap { $0.prefix(Self.sourceLimit).map(\.name) }
+        }
+    }
+
+    func add(_ list: SiteList) { known.withLock { $0.add(list) } }
+}
+
+extension SiteList: TaggedDocument {}

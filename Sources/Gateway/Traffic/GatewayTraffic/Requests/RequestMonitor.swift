@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Counting
+package import Determinism
+package import GatewayCluster
+import Memberlist
+import Reactor
+package import ServiceRouting
+import Synchronization
+
+/// Counts and logs the requests to applications, and notes which instances flap.
+///
+/// The methods `note…` run on an HTTP thread or on the node's, and do not block.
+package final class RequestMonitor: NodeFeature {
+    private static let metrics: [Metric<RequestMonitor>] = [
+        .counter("access_log_lines", "Lines written to the access log.") { $0.log.written },
+        .counter(
+            "access_log_lost_lines",
+            "Lines that the access log could not write.",
+            named: .accessLinesLost
+        ) {
+            $0.log.lost
+        },
+        .counter("service_uncounted", "Requests and attempts beyond the limit of series.") {
+            $0.tallies.withLock { $0.uncounted }
+        },
+    ]
+
+    /// Has an element when requests have begun to fail, or an instance flaps.
+    package let onsets: AsyncStream<Void>
+    private let onset: AsyncStream<Void>.Continuation
+    private let log: AccessLog
+    private let tallies = Mutex(TrafficTable())
+    private let sites = Mutex<[SiteKey: RequestTally]>([:])
+    private let failed = Mutex(FailedRequests())
+    private let flaps = Mutex(FlapTable())
+
+    package init(log: AccessLog = AccessLog()) {
+        self.log = log
+        (onsets, onset) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    }
+
+    package var readings: Readings { Readings(Self.metrics, of: self) }
+    var table: TrafficTable { tallies.withLock { $0 } }
+
+    var latestFailures: [FailedRequests.Entry] {
+        failed.withLock { $0 }.latest(at: WallClock.microseconds / 1_000)
+    }
+
+    /// The requests of the last minute, for each site that has had any.
+    func siteFigures(at now: Instant) -> [SiteKey: RequestFigures] {
+        sites.withLock { $0 }.mapValues { $0.lastMinute(at: now) }
+    }
+
+    /// Takes a request or a connection that has ended.
+    func note(_ record: RequestRecord) {
+        if !record.isCounted { count(record) }
+        log.add(record)
+    }
+
+    /// Counts an attempt that has failed, and whose request goes to another instance.
+    func noteRepeated(at key: TrafficKey, for site: SiteKey?, after failure: RequestFailure) {
+        remember(failure, at: key, for: site, isRepeated: true)
+        add(RequestResult(status: 0, failure: failure), to: key, at: MonotonicClock.now)
+    }
+
+    /// Takes a change in the catalogue; `nil` stands for an instance that is not listed.
+    package func noteChange(from former: ServiceInstance?, to instance: ServiceInstance?) {
+        guard let key = (instance ?? former)?.trafficKey else { return }
+        if instance?.health == .healthy, former?.health != .healthy {
+            tallies.withLock { $0.forgetFailures(of: key) }
+        }
+        let now: Instant = MonotonicClock.now
+        let isFlapping: Bool = flaps.withLock {
+            $0.change(key, from: former?.offer.state, to: instance?.offer.state, at: now)
+        }
+        if isFlapping { onset.yield() }
+    }
+
+    func count(_ record: RequestRecord) {
+        guard let service = record.service else { return }
+        let now: Instant = MonotonicClock.now
+        let failure: RequestFailure? = record.failure
+        func result(since start: Instant) -> RequestResult {
+            let wait: Duration? = record.response.map { $0.at - start }
+            return RequestResult(status: record.status ?? 0, failure: failure, wait: wait)
+        }
+        let whole: RequestResult = result(since: record.start)
+        add(whole, to: TrafficKey(service), at: now)
+        if let site = record.site {
+            sites.withLock { _ = $0[site, default: RequestTally()].add(whole, at: now) }
+        }
+        if let failure {
+            remember(failure, at: TrafficKey(service, record.instance), for: record.site)
+        }
+        guard let instance = record.instance else { return }
+        // The time that another instance has wasted does not count against this one.
+        let start: Instant = record.response?.attempt ?? record.start
+        add(result(since: start), to: TrafficKey(service, instance), at: now)
+    }
+
+    private func add(_ result: RequestResult, to key: TrafficKey, at now: Instant) {
+        if tallies.withLock({ $0.add(result, to: key, at: now) }) { onset.yield() }
+    }
+
+    private func remember(
+        _ failure: RequestFailure,
+        at key: TrafficKey,
+        for site: SiteKey?,
+        isRepeated: Bool = false
+    ) {
+        var entry = FailedRequests.Entry(at: WallClock.microseconds / 1_000, key, failure)
+        entry.site = site?.place
+        entry.isRepeated = isRepeated
+        failed.withLock { $0.add(entry) }
+    }
+
+    /// Forgets the instances that are gone, and returns the rest; each self-examination calls it.
+    package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
+        var listed: Set<TrafficKey> = []
+        var healthy: Set<TrafficKey> = []
+        for name in Set(table.tallies.keys.map(\.service)) {
+            guard let service = catalog[name] else { continue }
+            listed.formUnion([TrafficKey(name)] + service.instances.map(\.trafficKey))
+            healthy.formUnion(service.healthy.map(\.trafficKey))
+        }
+        let now: Instant = MonotonicClock.now
+        tallies.withLock { $0.prune(keeping: listed, at: now) }
+        sites.withLock { $0 = $0.filter { now - $1.lastUse < .seconds(60) } }
+        let recent: FlapTable = flaps.withLock { flaps in
+            flaps.prune(at: now)
+            return flaps
+        }
+        return TrafficSnapshot(table: table, flaps: recent, healthy: healthy, time: now)
+    }
+}
+
+/// What a `RequestMonitor` knows at one moment, for metrics and findings.
+package struct TrafficSnapshot: Sendable {
+    package let table: TrafficTable
+    package let flaps: FlapTable
+    /// The healthy instances of the services in `table`.
+    package let healthy: Set<TrafficKey>
+    package let time: Instant
+}
+
+extension CountName {
+    package static let accessLinesLost: Self = "access-log-lost-lines"
+}
+
+extension ServiceInstance {
+    fileprivate var trafficKey: TrafficKey {
+        TrafficKey(offer.name, InstanceKey(member.name, offer.id))
+    }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+package import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayRequests
+import HTTP1
+package import HTTPServer
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// Holds the catalogue against what this node expects: its sites, its forwards, and the services
+/// that it has had until they crashed.
+///
+/// The catalogue alone has nothing to say about a service without any instance.
+package final class ExpectedServices: NodeFeature {
+    /// How long a service may be missing after the settings have named it, as at a first start.
+    private static let startTime: Duration = .seconds(10)
+
+    private let roster: Roster
+    private let sites: PublicRoute
+    private let forwarder: Forwarder
+    private let services: LocalServices
+    /// Since when the settings have named each service.
+    private let named = Mutex<[ServiceName: Instant]>([:])
+
+    package init(sites: PublicRoute, forwarder: Forwarder) {
+        self.sites = sites
+        self.forwarder = forwarder
+        roster = forwarder.access.roster
+        services = forwarder.services
+    }
+
+    package func add(to router: inout Router) {
+        router.on(.post, "/services/{name}/retire", for: .operate, respond: retire)
+    }
+
+    private func retire(_ request: Request) throws(Problem) -> Response {
+        try request.query.allow()
+        try request.requireNoMembers(of: "a retirement")
+        let name = try InstancesRoute.service(in: request)
+        let wasLost = services.changeLosses { $0.retire(name) }
+        return Response(json: RetirementBody(service: name.text, retired: wasLost))
+    }
+
+    /// Whether this node has sites or forwards.
+    package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
+
+    /// One for each service that is expected, or has an instance here; sorted by name.
+    package var all: [ServiceExpectation] {
+        let now = MonotonicClock.now
+        let catalog = roster.servicesSoFar
+        var found = namedInSettings(catalog, at: now)
+        let losses = services.changeLosses { losses in
+            losses.age(to: now) { catalog.has($0) != true }
+            return losses.recent(at: now)
+        }
+        let lost = services.expired
+        // A count is there before the first crash, so that a rate can begin at zero.
+        let own = services.table.all.map(\.name.service).filter { $0 != .upstream }
+        for name in Set(own).union(losses.keys).union(lost.keys) {
+            var expectation = found[name] ?? ServiceExpectation(name.text)
+            expectation.lostInstance = lost[name]?.text
+            expectation.isEmptied = lost[name] != nil && catalog.has(name) == false
+            expectation.crashes = losses[name, default: []].map { now - $0 }
+            found[name] = expectation
+        }
+        return found.sorted { $0.key.text < $1.key.text }.map(\.value)
+    }
+
+    private func namedInSettings(_ catalog: ServiceCatalog, at now: Instant)
+        -> [ServiceName: ServiceExpectation]
+    {
+        let settings = sites.given
+        let published = settings.publications.filter { !settings.maintenance.contains($0.host) }
+        let uses: [(service: ServiceName, isTCP: Bool, user: String)] =
+            published.map { ($0.service, false, $0.host + $0.prefix) }
+            + forwarder.forwards.map { ($0.service, true, "\($0.address)") }
+        let reload = sites.givenAt
+        let since = named.withLock { named in
+            named = Dictionary(uses.map { ($0.service, named[$0.service] ?? reload) }) { first, _ in
+                first
+            }
+            return named
+        }
+        var found: [ServiceName: ServiceExpectation] = [:]
+        for (service, isTCP, user) in uses {
+            var expectation = found.removeValue(forKey: service) ?? ServiceExpectation(service.text)
+            if catalog.has(service, isTCP: isTCP) == false {
+                if isTCP {
+                    expectation.forwards.append(user)
+                } else {
+                    expectation.sites.append(user)
+                }
+                expectation.hasOtherKind = catalog.has(service) == true
+                expectation.isNew = now < (since[service] ?? now) + Self.startTime
+            }
+            found[service] = expectation
+        }
+        return found
+    }
+}
+
+extension ServiceCatalog {
+    /// Whether a member that has not left has an instance, in any health; `nil` if not known.
+    fileprivate func has(_ name: ServiceName, isTCP: Bool? = nil) -> Bool? {
+        let isThere = self[name]?.instances.contains {
+            $0.health != .left && (isTCP == nil || isTCP == ($0.offer.scheme == .tcp))
+        }
+        return isThere == true ? true : isComplete && !mayHide(name) ? false : nil
+    }
+}
